@@ -64,13 +64,14 @@ class SelfManaged(ControlPlane):
         with report_settings_errors(self.name):
             return probe.artifacts(self.settings.load_balancer.probe)
 
-    def size_file(self) -> Path:
+    def size_file(self, route_tables: Sequence[str] = ()) -> Path:
         """Write the desired cluster size to a file, and return the file's path.
 
         The file holds the machine count, the etcd members and the etcd version. The caller uploads the file to the
         stack's bucket, where the machines read it.
         """
-        return machine_document.size(self.settings, self.topology, self.member_addresses).write(cache.root() / "agent")
+        size = machine_document.size(self.settings, self.topology, self.member_addresses)
+        return size.model_copy(update={"route_tables": tuple(route_tables)}).write(cache.root() / "agent")
 
     def describe(self, uid: str, bucket: str, host: str, names: Sequence[str]) -> machine_document.Cluster:
         """Return the part of the machine configuration that is the same on all machines.

@@ -1,8 +1,9 @@
 """Validate an existing VPC and its subnets before any resource is created, and use it for the cluster."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from ipaddress import IPv4Network
+from itertools import product
 
 import pulumi
 from pulumi_aws import ec2
@@ -17,11 +18,41 @@ from kube_ha.settings.stack import Settings, SettingsError
 
 
 @dataclass(frozen=True)
+class Route:
+    destination: IPv4Network
+    is_to_interface: bool
+
+
+@dataclass(frozen=True)
+class Vpc:
+    id: str
+    primary: IPv4Network
+    secondary: tuple[IPv4Network, ...] = ()
+    owner: str = ""
+
+    def secondary_cidrs(self, subnets: Collection[IPv4Network]) -> list[str]:
+        """Return the secondary ranges that contain one of `subnets`."""
+        return [str(block) for block in self.secondary if any(map(block.overlaps, subnets))]
+
+    def overlaps(self, others: Mapping[str, IPv4Network]) -> Iterator[str]:
+        """Yield a message for each setting whose range overlaps a secondary range."""
+        for (name, other), block in product(others.items(), self.secondary):
+            if other.overlaps(block):
+                yield (
+                    f"kube-ha:network.{name}: {other} overlaps {block}, a secondary range of VPC {self.id}."
+                    " Choose a range outside the VPC."
+                )
+
+
+@dataclass(frozen=True)
 class Subnet:
     id: str
     range: IPv4Network
     table_id: str
     table_arn: str
+    table_cluster: str = ""
+    """Name of the cluster whose tag the route table has."""
+    routes: tuple[Route, ...] = ()
 
     @property
     def reserved(self) -> IPv4Network:
@@ -34,6 +65,12 @@ class NetworkInfo:
     range: IPv4Network
     private: Mapping[str, Subnet]
     """Map from zone to private subnet, for the stack's zones."""
+    vpc: Vpc | None = None
+    """None in a preview that cannot look up the VPC."""
+
+    @property
+    def secondary_cidrs(self) -> list[str]:
+        return self.vpc.secondary_cidrs([subnet.range for subnet in self.private.values()]) if self.vpc else []
 
     @property
     def reserved(self) -> Mapping[str, IPv4Network]:
@@ -46,10 +83,11 @@ def look_up_network(settings: Settings, existing: ExistingNetworkSettings, opts:
     Raises:
         SettingsError: A subnet is unsuitable, or the VPC overlaps the pod or Service range.
     """
-    ranges = {"podCidr": settings.network.pod_cidr, "serviceCidr": settings.network.service_cidr}
-    vpc = vpc_range(existing, ranges, opts)
+    vpc = look_up_vpc(
+        existing, {"podCidr": settings.network.pod_cidr, "serviceCidr": settings.network.service_cidr}, opts
+    )
     private = {zone: look_up_subnet(zone, existing, opts) for zone in settings.chosen_zones}
-    return NetworkInfo(settings=existing, range=vpc, private=private)
+    return NetworkInfo(settings=existing, range=vpc.primary, private=private, vpc=vpc)
 
 
 def placeholder_network(settings: Settings, existing: ExistingNetworkSettings) -> NetworkInfo:
@@ -64,22 +102,32 @@ def placeholder_network(settings: Settings, existing: ExistingNetworkSettings) -
 def vpc_range(
     existing: ExistingNetworkSettings, others: Mapping[str, IPv4Network], opts: pulumi.InvokeOptions
 ) -> IPv4Network:
-    """Look up and return the CIDR range of the existing VPC.
+    """Return the VPC's primary range. This is a released name."""
+    return look_up_vpc(existing, others, opts).primary
+
+
+def look_up_vpc(
+    existing: ExistingNetworkSettings, others: Mapping[str, IPv4Network], opts: pulumi.InvokeOptions
+) -> Vpc:
+    """Look up the ranges and the owner of the existing VPC.
 
     Args:
         others: Maps setting names, such as `podCidr`, to ranges that must not overlap the VPC.
 
     Raises:
-        SettingsError: A range in `others` overlaps the VPC.
+        SettingsError: A range in `others` overlaps the VPC's primary range.
     """
-    vpc = IPv4Network(ec2.get_vpc(id=existing.vpc, opts=opts).cidr_block)
+    result = ec2.get_vpc(id=existing.vpc, opts=opts)
+    vpc = IPv4Network(result.cidr_block)
     for name, other in others.items():
         if other.overlaps(vpc):
             raise SettingsError(
                 f"kube-ha:network.{name}: {other} overlaps {vpc}, the address range of VPC {existing.vpc}."
                 " Choose a range outside the VPC."
             )
-    return vpc
+    associations = result.cidr_block_associations or ()
+    blocks = {IPv4Network(entry.cidr_block) for entry in associations if entry.state in ("associating", "associated")}
+    return Vpc(existing.vpc, vpc, tuple(sorted(blocks - {vpc})), result.owner_id or "")
 
 
 def describe_subnet(
@@ -116,7 +164,13 @@ def look_up_subnet(zone: str, existing: ExistingNetworkSettings, opts: pulumi.In
             f"{setting}: no route table found for {result.id}. Associate a route table with this subnet. AWS"
             f" returned: {' '.join(str(error).split())}"
         ) from None
-    subnet = Subnet(result.id, IPv4Network(result.cidr_block), table.route_table_id, table.arn)
+    routes = tuple(
+        Route(IPv4Network(route.cidr_block), bool(route.network_interface_id))
+        for route in table.routes or ()
+        if route.cidr_block
+    )
+    cluster = (table.tags or {}).get(policies.CLUSTER_TAG, "")
+    subnet = Subnet(result.id, IPv4Network(result.cidr_block), table.route_table_id, table.arn, cluster, routes)
     try:
         addresses.reserved(subnet.range)
     except ValueError as error:
@@ -153,7 +207,7 @@ class ExistingNetwork(pulumi.ComponentResource):
             reserve_member_addresses(name, zone, private_subnet.id, private_subnet.reserved, child)
             for zone, private_subnet in network.private.items()
         ]
-        # Machines use these tags to find the route tables for their pod routes.
+        # These tags keep a second cluster out. Agents of release 0.4.0 and earlier also find the tables by them.
         tags = {policies.CLUSTER_TAG: name, policies.PODS_TAG: "routed"}
         for number, table in enumerate(tables, 1):
             for key, value in tags.items():

@@ -4,7 +4,7 @@ import re
 from collections.abc import Mapping
 from ipaddress import IPv4Network
 from itertools import combinations
-from typing import Annotated, Final, Self
+from typing import Annotated, Final, Literal, Self
 
 from pydantic import AfterValidator, Field, field_validator, model_validator
 
@@ -15,6 +15,7 @@ from kube_ha.settings.traits import (
     EKS,
     GKE,
     HOSTS,
+    IN_PLACE,
     LOCAL,
     REFUSED,
     ROLL,
@@ -71,6 +72,17 @@ class ExistingNetworkSettings(Group):
     """Google Cloud only: name of the node subnet's secondary range for Services."""
 
 
+class EgressRule(Group):
+    """Outbound traffic that control plane nodes and etcd machines may send."""
+
+    port: int = Field(ge=1, le=65_535)
+    """Destination port."""
+    protocol: Literal["tcp", "udp"] = "tcp"
+    """Protocol of the traffic."""
+    cidr: IPv4Network = IPv4Network("0.0.0.0/0")
+    """Range of the destination addresses."""
+
+
 class NetworkSettings(Group):
     """Address ranges. They must not overlap."""
 
@@ -91,6 +103,10 @@ class NetworkSettings(Group):
     )
     """On your own hosts: ranges of the hosts' addresses that serve NodePorts. 0.0.0.0/0 selects every address,
     including the virtual address. Default: only each host's `address`.
+    """
+    egress: Annotated[tuple[EgressRule, ...], only(AWS), change(IN_PLACE)] = Field(default=(), max_length=20)
+    """Up to 20 further rules for outbound traffic from control plane nodes and etcd machines, such as to an audit
+    webhook. HTTPS and the ports of the proxy, the registries and the OIDC issuer need no rule. Workers may send anything.
     """
     dns_domain: Annotated[str, SELF_MANAGED, change(REFUSED)] = DEFAULT_DNS_DOMAIN
     """DNS domain of the cluster's Services. It cannot change later."""

@@ -24,6 +24,7 @@ class ClusterArgs:
     partition: str
     vpc_id: pulumi.Input[str]
     network_cidr: str
+    secondary_cidrs: Sequence[str] = ()
     subnets: Mapping[str, pulumi.Input[str]]
     """Map from zone to subnet ID."""
     service_cidr: str
@@ -129,7 +130,9 @@ class Cluster(pulumi.ComponentResource):
             tags={"Name": f"{self.name}-endpoint"},
             opts=self.child,
         )
-        for cidr, alias in with_aliases(f"{self.name}-endpoint-clients", (args.network_cidr, *args.client_cidrs)):
+        for cidr, alias in with_aliases(
+            f"{self.name}-endpoint-clients", (args.network_cidr, *args.client_cidrs, *args.secondary_cidrs)
+        ):
             vpc.SecurityGroupIngressRule(
                 f"{self.name}-endpoint-clients-{cidr}",
                 security_group_id=group.id,

@@ -174,6 +174,7 @@ class ControlPlane(ControlPlaneOnAws):
                 partition=self.partition,
                 vpc_id=self.cluster_network.vpc_id,
                 network_cidr=self.cluster_network.cidr,
+                secondary_cidrs=self.cluster_network.secondary_cidrs,
                 subnets={zone: subnets[zone] for zone in self.control_plane_zones},
                 service_cidr=str(settings.network.service_cidr),
                 version=self.version,

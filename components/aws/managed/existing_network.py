@@ -1,7 +1,8 @@
 """Validate an existing VPC and its subnets for an EKS cluster. Creates no resources."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from ipaddress import IPv4Network
 from typing import Final
 
 import pulumi
@@ -24,9 +25,11 @@ Nodes and pods need additional addresses.
 class ClusterNetwork:
     vpc_id: pulumi.Input[str]
     cidr: str
-    """CIDR range of the whole VPC."""
+    """Primary range of the VPC."""
     subnets: Mapping[str, pulumi.Output[str]]
     """Map from zone to private subnet ID."""
+    secondary_cidrs: Sequence[str] = ()
+    """The VPC's further ranges that contain these subnets."""
 
 
 def look_up(
@@ -43,8 +46,10 @@ def look_up(
     Raises:
         SettingsError: A subnet is unsuitable, or the Service CIDR overlaps the VPC.
     """
-    vpc = existing_network.vpc_range(network_settings, {"serviceCidr": settings.network.service_cidr}, opts)
-    subnets = {}
+    ranges = {"serviceCidr": settings.network.service_cidr}
+    vpc = existing_network.look_up_vpc(network_settings, ranges, opts)
+    report_problems(vpc.overlaps(ranges), is_running=is_running)
+    subnets, blocks = {}, []
     for zone in settings.used_zones:
         setting, subnet = existing_network.describe_subnet(zone, network_settings, opts)
         if subnet.available_ip_address_count < FREE_ADDRESSES:
@@ -60,7 +65,10 @@ def look_up(
             )
             report_problems([problem], is_running=is_running)
         subnets[zone] = pulumi.Output.from_input(subnet.id)
-    return ClusterNetwork(vpc_id=network_settings.vpc, cidr=str(vpc), subnets=subnets)
+        blocks.append(IPv4Network(subnet.cidr_block))
+    return ClusterNetwork(
+        vpc_id=network_settings.vpc, cidr=str(vpc.primary), subnets=subnets, secondary_cidrs=vpc.secondary_cidrs(blocks)
+    )
 
 
 def placeholder(settings: Settings, network_settings: ExistingNetworkSettings) -> ClusterNetwork:

@@ -10,7 +10,7 @@ import pulumi
 from kube_ha.components.aws import addresses, endpoints, existing_network, images, machine_types, policies
 from kube_ha.components.aws.foundation import ControlPlaneOnAws
 from kube_ha.components.aws.network import Network, NetworkArgs
-from kube_ha.components.aws.self_managed import backup_copy, objects, user_data
+from kube_ha.components.aws.self_managed import backup_copy, egress, network_conflicts, objects, user_data
 from kube_ha.components.aws.self_managed.backups import Backups, BackupsArgs, Upload, snapshot_only_prefix
 from kube_ha.components.aws.self_managed.balancers import create_balancers
 from kube_ha.components.aws.self_managed.dns import Alias, Dns, DnsArgs
@@ -26,6 +26,7 @@ from kube_ha.components.aws.self_managed.worker_group import WorkerGroup, Worker
 from kube_ha.components.aws.self_managed.workers import Workers, WorkersArgs
 from kube_ha.components.aws.sizes import DEFAULT_WORKER_TYPES
 from kube_ha.components.base import ControlPlaneArgs, report_settings_errors
+from kube_ha.components.managed import report_problems
 from kube_ha.components.self_managed import SelfManaged
 from kube_ha.components.waiting import after
 from kube_ha.control_plane import downloads, machine_document, machine_groups, worker_groups, worker_user_data
@@ -172,8 +173,15 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
         network_settings = self.settings.network.existing
         if network_settings is None:
             return None
+
+        def look_up() -> existing_network.NetworkInfo:
+            network = existing_network.look_up_network(self.settings, network_settings, self.invoke_options)
+            problems = network_conflicts.find(network, self.settings, cluster=self.name, account=self.account)
+            report_problems(problems, is_running=bool(self.args.deployed.of_type("aws:autoscaling/group:Group")))
+            return network
+
         return self.look_up_network(
-            partial(existing_network.look_up_network, self.settings, network_settings, self.invoke_options),
+            look_up,
             partial(existing_network.placeholder_network, self.settings, network_settings),
         )
 
@@ -194,7 +202,8 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
             ),
             opts=self.child,
         )
-        size_file = self.size_file()
+        tables = {subnet.table_id for subnet in self.existing.private.values()} if self.existing else set()
+        size_file = self.size_file(sorted(tables))
         self.store = Backups(
             self.name,
             BackupsArgs(
@@ -246,6 +255,8 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
                 probes_agents=settings.load_balancer.probe is not None,
                 endpoint=settings.load_balancer.endpoint,
                 services=settings.add_ons.load_balancers,
+                secondary_cidrs=self.existing.secondary_cidrs if self.existing else (),
+                egress={role: list(egress.rules(settings, role)) for role in self.roles},
             ),
             opts=self.child,
         )

@@ -19,6 +19,7 @@
 | control plane, etcd | control plane, etcd | 9900 | agents check whether a machine may be replaced |
 | control plane | anywhere | 443 | AWS APIs, identity providers, registries |
 | etcd | anywhere | 443 | AWS APIs, Debian security updates |
+| control plane, etcd | see `egress.py` | | DNS, time, a proxy, registries, and the user's own rules |
 | machine network, pods | workers | all | kubelets, Services, other pods |
 | anywhere | workers | 30000 to 32767 | load balancers of Services, which preserve client addresses |
 | workers | anywhere | all | workloads |
@@ -28,8 +29,8 @@ Every group allows ICMP "fragmentation needed" in both directions. Without it, c
 With stacked etcd, the etcd rules apply to the control plane nodes. No machine listens for SSH.
 """
 
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
 from functools import partialmethod
 from typing import Any, Final
 
@@ -41,6 +42,7 @@ from kube_ha.node.base.machine import Role
 from kube_ha.node.base.timeouts import AGENT_PORT, API_PORT
 from kube_ha.node.etcd.etcd import CLIENT_PORT, METRICS_PORT
 from kube_ha.settings.load_balancer import is_ip_address
+from kube_ha.settings.network import EgressRule
 
 Ports = tuple[int, int] | None
 """Traffic that a security group rule matches: (first port, last port), (ICMP type, ICMP code), or None for all traffic.
@@ -86,6 +88,9 @@ class SecurityGroupsArgs:
     If true, the workers' node ports are open to all sources. The workers have no public address, and each Service's
     load balancer restricts its own clients.
     """
+    secondary_cidrs: Sequence[str] = ()
+    """The VPC's further ranges that have machines of the cluster."""
+    egress: Mapping[Role, Sequence[EgressRule]] = field(default_factory=dict)
 
 
 class SecurityGroups(pulumi.ComponentResource):
@@ -104,6 +109,7 @@ class SecurityGroups(pulumi.ComponentResource):
     def __init__(self, name: str, args: SecurityGroupsArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:aws:SecurityGroups", name, None, opts)
         self.name, self.args = name, args
+        self._rules: set[tuple[object, ...]] = set()
         masters = self.create_group("masters")
         self.application = self.create_balancer_group("application", masters, HTTPS).id if args.application else None
         members = self.create_group("members") if args.external_etcd else masters
@@ -120,6 +126,13 @@ class SecurityGroups(pulumi.ComponentResource):
         self.workers = workers.id
         self.add_worker_rules(workers)
         self.add_node_rules(masters, members, workers)
+        for role, rules in args.egress.items():
+            for rule in rules:
+                label, owner = (
+                    f"{role}s-{rule.protocol}-{rule.port}-{rule.cidr}",
+                    masters if role is Role.MASTER else members,
+                )
+                self.egress(label, owner, (rule.port, rule.port), cidr=str(rule.cidr), protocol=rule.protocol)
         self.register_outputs({"masters": self.masters, "members": self.members})
 
     def for_role(self, role: Role) -> pulumi.Output[str]:
@@ -142,6 +155,8 @@ class SecurityGroups(pulumi.ComponentResource):
         ranges = (self.args.machines_cidr, *self.args.client_cidrs)
         for cidr, alias in with_aliases(f"{self.name}-{role}-clients", ranges):
             self.ingress(f"{role}-clients-{cidr}", group, port, aliases=[alias], cidr=cidr)
+        for cidr in self.args.secondary_cidrs:
+            self.ingress(f"{role}-clients-{cidr}", group, port, cidr=cidr)
 
     def allow_external_endpoint(self, endpoint: str, masters: ec2.SecurityGroup) -> None:
         """Allow control plane nodes to reach the user's own load balancer at `endpoint` (`host:port`).
@@ -156,6 +171,8 @@ class SecurityGroups(pulumi.ComponentResource):
 
     def add_control_plane_rules(self, masters: ec2.SecurityGroup) -> None:
         self.egress("masters-workers", masters, KUBELET, cidr=self.args.machines_cidr)
+        for cidr in self.args.secondary_cidrs:
+            self.egress(f"masters-workers-{cidr}", masters, KUBELET, cidr=cidr)
         self.ingress("masters-pods", masters, None, cidr=self.args.pod_cidr)
         self.egress("masters-pods", masters, None, cidr=self.args.pod_cidr)
         self.egress("masters-https", masters, HTTPS, cidr=ANYWHERE)
@@ -172,6 +189,8 @@ class SecurityGroups(pulumi.ComponentResource):
 
     def add_worker_rules(self, workers: ec2.SecurityGroup) -> None:
         self.ingress("workers-network", workers, None, cidr=self.args.machines_cidr)
+        for cidr in self.args.secondary_cidrs:
+            self.ingress(f"workers-network-{cidr}", workers, None, cidr=cidr)
         self.ingress("workers-pods", workers, None, cidr=self.args.pod_cidr)
         for protocol in ("tcp", "udp") if self.args.services else ():
             self.ingress(f"workers-services-{protocol}", workers, NODE_PORTS, cidr=ANYWHERE, protocol=protocol)
@@ -221,6 +240,12 @@ class SecurityGroups(pulumi.ComponentResource):
         aliases: Sequence[pulumi.Alias] = (),
         **peer: Any,
     ) -> None:
+        # EC2 refuses a rule that a group already has.
+        if (
+            key := (kind, owner, ports, peer.get("protocol", "tcp"), peer.get("group"), peer.get("cidr"))
+        ) in self._rules:
+            return
+        self._rules.add(key)
         first, last = ports or (None, None)
         kind(
             f"{self.name}-{name}",

@@ -159,6 +159,10 @@ class CloudCommands:
         """
         return []
 
+    def clean_network(self, engine: Engine, destroyed: Sequence[Resource]) -> list[str]:
+        """Remove what a destroyed cluster's machines added to an existing network. Describe what remains."""
+        return []
+
     def pod_volumes(self, engine: Engine) -> list[str]:
         """Return a message for each PersistentVolume disk that remains after a self-managed cluster is deleted."""
         return []

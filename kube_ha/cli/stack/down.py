@@ -63,6 +63,7 @@ def down(engine: Engine, *, confirmed_name: str = "") -> int:
         engine.read("state", "unprotect", "--all", "--yes", "--stack", engine.stack)
         try:
             engine.run("destroy", "--yes", "--skip-preview", "--stack", engine.stack)
+            remaining += leftovers.clean_network(engine, resources)
             remaining += [*leftovers.sweep(engine), *leftovers.pod_volumes(engine)]
         finally:
             # Print these after a failure too. Resources that have already left the state are listed nowhere else.

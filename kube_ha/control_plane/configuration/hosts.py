@@ -30,7 +30,7 @@ def proxy_variables(settings: Settings) -> dict[str, str]:
     if not (proxy.http or proxy.https):
         return {}
     # The ranges of an existing network are not known here, so all private ranges count as the machines' own.
-    machines = ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16") if network.existing else ()
+    machines = ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10") if network.existing else ()
     own = ("localhost", "127.0.0.1", "169.254.0.0/16", ".svc", f".{network.dns_domain}", *network.ranges.values())
     return {
         **({"HTTP_PROXY": proxy.http} if proxy.http else {}),

@@ -32,9 +32,12 @@ class Size(Stored):
 
     schedulable: bool = False
     """Whether applications may run on control plane nodes."""
+    route_tables: tuple[str, ...] = ()
+    """IDs of the route tables in an existing VPC. The VPC's owner may remove the tags that also mark them."""
 
     def encode(self) -> bytes:
-        return self.model_dump_json(exclude=None if self.schedulable else {"schedulable"}).encode()
+        unused = {name for name in ("schedulable", "route_tables") if not getattr(self, name)}
+        return self.model_dump_json(exclude=unused).encode()
 
     def write(self, folder: Path) -> Path:
         content = self.encode()

@@ -27,7 +27,7 @@ import boto3
 from botocore.config import Config
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
-from kube_ha.node.base import codes
+from kube_ha.node.base import codes, size
 from kube_ha.node.base.cloud import OUTAGES, Cloud, CloudError, Instance, KnownMachine
 from kube_ha.node.base.waiting import wait_until
 from kube_ha.node.clouds import aws_machines, aws_network, aws_slots
@@ -102,6 +102,7 @@ class Aws(Objects, Groups):
         self._clients: dict[tuple[str, int], Any] = {}
         self._creating_client = threading.Lock()
         """A boto3 session must not create clients in two threads at once."""
+        self._route_tables: tuple[str, ...] = ()
         self._slot: str | None = None
         self._slot_key: str | None = None
         self._image_created: float | None = None
@@ -311,7 +312,14 @@ class Aws(Objects, Groups):
 
     @cached_property
     def _routes(self) -> PodRoutes:
-        return PodRoutes(self._ec2, {CLUSTER_TAG: self._cluster, PODS_TAG: "routed"})
+        return PodRoutes(self._ec2, {CLUSTER_TAG: self._cluster, PODS_TAG: "routed"}, self._route_table_ids)
+
+    def _route_table_ids(self) -> tuple[str, ...]:
+        # Routes must not depend on a working bucket.
+        with suppress(CloudError):
+            if stack := size.read(self):
+                self._route_tables = stack.route_tables
+        return self._route_tables
 
     @cached_property
     def _uid(self) -> str:

@@ -1,12 +1,12 @@
 """Manages the routes to pods in the VPC's route tables."""
 
 import time
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from botocore.exceptions import ClientError
 
-from kube_ha.node.base.cloud import BROKEN_ROUTE, CloudError
+from kube_ha.node.base.cloud import BROKEN_ROUTE, CloudError, NotFoundError
 
 Tables = list[dict[str, Any]]
 
@@ -18,10 +18,10 @@ REUSE_SECONDS: Final = 30.0
 
 
 class PodRoutes:
-    """The pod routes in all route tables that have `tags`. `ec2` is a boto3 client."""
+    """The pod routes in the tables that `table_ids` returns, or else in those with `tags`. `ec2` is a boto3 client."""
 
-    def __init__(self, ec2: Any, tags: dict[str, str]) -> None:
-        self._ec2 = ec2
+    def __init__(self, ec2: Any, tags: dict[str, str], table_ids: Callable[[], Sequence[str]] = tuple) -> None:
+        self._ec2, self._table_ids = ec2, table_ids
         self._filters = filters({f"tag:{key}": value for key, value in tags.items()})
         self._targets: dict[str, dict[str, str]] = {}
         """Maps each route table's ID to its routes, as last listed or changed by this object."""
@@ -74,8 +74,8 @@ class PodRoutes:
         Raises:
             CloudError: No interface has the address.
         """
-        criteria = {"addresses.private-ip-address": [address]}
-        interfaces = self._interfaces({"vpc-id": self._networks, **criteria}) if self._recent_targets() else []
+        self._recent_targets()
+        interfaces = self._interfaces({"vpc-id": self._networks, "addresses.private-ip-address": [address]})
         if not interfaces:
             raise CloudError(
                 f"cannot create a route to a node's pods, because no network interface has the address {address}"
@@ -114,7 +114,12 @@ class PodRoutes:
         return self._targets
 
     def _list_tables(self) -> Tables:
-        tables: Tables = self._ec2.describe_route_tables(Filters=self._filters)["RouteTables"]
+        wanted = [{"Name": "route-table-id", "Values": list(ids)}] if (ids := self._table_ids()) else self._filters
+        tables: Tables = self._ec2.describe_route_tables(Filters=wanted)["RouteTables"]
+        if not tables:
+            raise NotFoundError(
+                f"cannot route traffic to pods, because no route table matches {wanted}. Run `pulumi up --refresh`"
+            )
         self._targets = {table["RouteTableId"]: routes_of(table) for table in tables}
         self._networks, self._listed_at = sorted({table["VpcId"] for table in tables}), time.monotonic()
         return tables

@@ -234,6 +234,7 @@ def self_managed(settings, folder):
             networkPolicies=False,
         ),
         **each("network", {}, dnsDomain="example.internal"),
+        **each("network.egress[N]", {"port": 514}, port=6514, protocol="udp", cidr="192.168.0.0/24"),
         **each(
             "network.existing",
             {**NETWORKS[Cloud.AWS], "publicSubnets": public_subnets},

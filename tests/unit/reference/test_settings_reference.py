@@ -68,6 +68,7 @@ def examples(cloud: str) -> dict[str, Any]:
         "loadBalancer.virtualAddress": {"virtualAddress": "192.0.2.10"},
         "network.nodePortAddresses": {"nodePortAddresses": ["0.0.0.0/0"]},
         "workers[N].containerd": [{"name": "batch", "containerd": "[debug]"}],
+        "network.egress": {"egress": [{"port": 514}]},
         "network.vxlanPort": {"vxlanPort": 4790},
         "network.cidr": {"cidr": "10.100.0.0/16"},
         "workers[N].count": [{"name": "batch", "count": 3}],

@@ -10,6 +10,7 @@ from kube_ha.cli.base.engine import Engine
 from kube_ha.cli.clouds.aws import (
     check,
     eks_patch,
+    existing_network,
     forwarding,
     leftovers,
     machine_images,
@@ -97,6 +98,10 @@ class AwsCommands(CloudCommands):
 
     def sweep(self, engine: Engine) -> list[str]:
         return list(leftovers.sweep(session.for_stack(engine), engine.stack, engine.resources()))
+
+    def clean_network(self, engine: Engine, destroyed: Sequence[Resource]) -> list[str]:
+        pods = configuration.load_settings(engine).network.pod_cidr
+        return list(existing_network.delete_pod_routes(session.for_stack(engine), destroyed, pods))
 
     def pod_volumes(self, engine: Engine) -> list[str]:
         return list(leftovers.pod_volumes(session.for_stack(engine), engine.stack))

@@ -1,10 +1,12 @@
-"""Checks that the fixed IP addresses of the etcd members are free in an existing VPC.
+"""Checks that the fixed IP addresses of the etcd members are free in an existing VPC, and cleans up that VPC.
 
 The stack creates a subnet CIDR reservation for these addresses, but a reservation does not free an address that is
 already in use.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from functools import partial
 from ipaddress import IPv4Address, IPv4Network
 from typing import Any, Final
 
@@ -12,9 +14,13 @@ from botocore.exceptions import ClientError
 
 from kube_ha.cli.clouds.aws import quotas
 from kube_ha.components.aws import addresses
-from kube_ha.components.aws.policies import CLUSTER_TAG
+from kube_ha.components.aws.policies import CLUSTER_TAG, PODS_TAG
+from kube_ha.node.base.cloud import BROKEN_ROUTE, NotFoundError
+from kube_ha.node.clouds.aws_routes import PodRoutes
 from kube_ha.operations.base.finding import Finding, note, problem
-from kube_ha.operations.clouds.aws.session import Aws
+from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.base.stack_state import Resource
+from kube_ha.operations.clouds.aws.session import Aws, explain_errors
 from kube_ha.settings.plans.topology import Topology
 from kube_ha.settings.stack import NAMESPACE, Settings
 
@@ -72,3 +78,20 @@ def has_address(interface: Mapping[str, Any], address: str) -> bool:
     held = [entry["PrivateIpAddress"] for entry in interface["PrivateIpAddresses"]]
     held += [entry["Ipv4Prefix"] for entry in interface.get("Ipv4Prefixes", ())]
     return any(IPv4Address(address) in IPv4Network(entry) for entry in held)
+
+
+def delete_pod_routes(aws: Aws, destroyed: Sequence[Resource], pod_cidr: IPv4Network) -> Iterator[str]:
+    """Delete the routes to a destroyed cluster's nodes. Yield a message for each table that may still have some."""
+    tags = (resource["outputs"] for resource in destroyed if resource["type"] == "aws:ec2/tag:Tag")
+    for table in (tag["resourceId"] for tag in tags if tag["key"] == PODS_TAG):
+        routes = PodRoutes(aws.client("ec2"), {}, partial(list, [table]))
+        try:
+            with suppress(NotFoundError), explain_errors(aws.profile):
+                for cidr, address in routes.list_routes().items():
+                    if address == BROKEN_ROUTE and IPv4Network(cidr).subnet_of(pod_cidr):
+                        routes.delete_route(cidr, address)
+        except RefusedError as error:
+            yield (
+                f"routes to {pod_cidr} ({error}): delete each with `aws ec2 delete-route --region {aws.region}"
+                f" --route-table-id {table} --destination-cidr-block RANGE`"
+            )

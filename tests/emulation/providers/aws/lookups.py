@@ -39,7 +39,16 @@ def parameter(aws: Aws, args: Properties) -> Properties:
 
 def vpc(aws: Aws, args: Properties) -> Properties:
     (result,) = aws("ec2", "describe_vpcs", VpcIds=[args["id"]])["Vpcs"]
-    return {"id": result["VpcId"], "cidrBlock": result["CidrBlock"]}
+    blocks = [
+        {"cidrBlock": entry["CidrBlock"], "state": entry["CidrBlockState"]["State"]}
+        for entry in result["CidrBlockAssociationSet"]
+    ]
+    return {
+        "id": result["VpcId"],
+        "cidrBlock": result["CidrBlock"],
+        "cidrBlockAssociations": blocks,
+        "ownerId": result["OwnerId"],
+    }
 
 
 def subnet(aws: Aws, args: Properties) -> Properties:
@@ -60,7 +69,13 @@ def route_table(aws: Aws, args: Properties) -> Properties:
         raise ValueError(f"{args['subnetId']}: query returned {len(tables)} route tables")
     identity = tables[0]["RouteTableId"]
     arn = f"arn:aws:ec2:{aws.region}:{aws.account}:route-table/{identity}"
-    return {"routeTableId": identity, "arn": arn, "subnetId": args["subnetId"]}
+    routes = [
+        {"cidrBlock": route.get("DestinationCidrBlock", ""), "networkInterfaceId": route.get("NetworkInterfaceId", "")}
+        for route in tables[0]["Routes"]
+        if route.get("GatewayId") != "local"
+    ]
+    tags = {tag["Key"]: tag["Value"] for tag in tables[0].get("Tags", ())}
+    return {"routeTableId": identity, "arn": arn, "subnetId": args["subnetId"], "routes": routes, "tags": tags}
 
 
 def caller(aws: Aws, args: Properties) -> Properties:
