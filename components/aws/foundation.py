@@ -9,6 +9,7 @@ from kube_ha.components import failed_operations, providers
 from kube_ha.components.aws import policies
 from kube_ha.components.aws.key import Key, KeyArgs
 from kube_ha.components.base import ControlPlane, ControlPlaneArgs, check_account, provider_options
+from kube_ha.control_plane import workload_tags
 from kube_ha.settings import provider as provider_settings
 from kube_ha.settings.plans.scenarios import Scenario
 
@@ -46,6 +47,8 @@ class ControlPlaneOnAws(ControlPlane):
             )
         extra_options = extra_options.merge(failed_operations.require_refresh(f"aws-{name}", args.deployed))
         super().__init__(name, args, pulumi.ResourceOptions.merge(opts, extra_options))
+        if omitted := workload_tags.describe_omitted(self.settings.tags):
+            pulumi.warn(omitted, self)
         self.is_development = self.topology.scenario is Scenario.DEVELOPMENT
         self.invoke_options = pulumi.InvokeOptions(parent=self, provider=provider)
         self.caller = aws.get_caller_identity(opts=self.invoke_options)

@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
+from kube_ha.control_plane import workload_tags
 from kube_ha.node.addons.cloud_controller import REPOSITORIES
 from kube_ha.node.base.machine import (
     Artifact,
@@ -101,6 +102,7 @@ def document(
             autoscaler=settings.add_ons.autoscaler,
             cloud_controller=cloud_controller(settings, identity),
             oidc=oidc(settings),
+            workload_tags=workload_tags.as_list(settings.tags) if identity.role is Role.MASTER else "",
             first_protection=cluster.first_protection and identity.role is Role.MASTER,
             first_pod_security=cluster.first_pod_security if identity.role is Role.MASTER else None,
         ),

@@ -9,7 +9,7 @@ from pulumi_aws import cloudwatch, eks
 
 from kube_ha.components.aws.managed.running import OBSERVABILITY
 from kube_ha.components.aws.roles import POD_IDENTITY, create_role
-from kube_ha.control_plane import spreading
+from kube_ha.control_plane import spreading, workload_tags
 from kube_ha.control_plane.configuration.hosts import merge
 from kube_ha.settings.identities import IdentitySettings
 from kube_ha.settings.managed import CloudAddOn
@@ -61,6 +61,7 @@ class AddOnsArgs:
     choices: Sequence[CloudAddOn] = ()
     """The user's additions and changes to kube-ha's add-ons."""
     identities: IdentitySettings = field(default_factory=IdentitySettings)
+    tags: Mapping[str, str] = field(default_factory=dict)
 
 
 class AddOns(pulumi.ComponentResource):
@@ -94,10 +95,13 @@ class AddOns(pulumi.ComponentResource):
         """Create the EKS add-ons that cannot become healthy until the cluster has nodes, such as CoreDNS."""
         observability = [OBSERVABILITY] if self.args.container_insights else []
         names = self.enabled(["coredns", "metrics-server", "aws-ebs-csi-driver", *observability, *self.choices])
+        configurations = {"coredns": coredns_config(self.args.zones)}
+        if tags := workload_tags.select(self.args.tags):
+            configurations["aws-ebs-csi-driver"] = {"controller": {"extraVolumeTags": tags}}
         return [
             self.create_add_on(
                 name,
-                coredns_config(self.args.zones) if name == "coredns" else None,
+                configurations.get(name),
                 depends_on=[nodes, *(self.log_groups if name == OBSERVABILITY else ())],
             )
             for name in names

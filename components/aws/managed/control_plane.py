@@ -219,6 +219,7 @@ class ControlPlane(ControlPlaneOnAws):
                 zones=len(self.topology.zones),
                 container_insights=self.availability.container_insights,
                 choices=settings.cloud_add_ons,
+                tags=settings.tags,
             ),
             opts=self.child,
         )

@@ -188,7 +188,7 @@ class MachineGroup(pulumi.ComponentResource):
             root_gib=root_gib(self.args.role, self.args.expected_nodes),
             tags=self.tags,
             launched_tags=self.launched_tags,
-            tags_in_metadata=True,
+            tags_in_metadata=all(map(is_metadata_tag_key, args.tags)),
             machine_type=machine_type,
             opts=pulumi.ResourceOptions(parent=self, ignore_changes=[*pinned_image, *pinned_type]),
         )
@@ -200,17 +200,12 @@ class MachineGroup(pulumi.ComponentResource):
         not have the same tag.
         """
         tags = {**self.args.tags, **self.tags}
-        return {
-            key: value
-            for key, value in tags.items()
-            if key != MACHINE_TAG and (kind != "instance" or is_metadata_tag_key(key))
-        }
+        return {key: value for key, value in tags.items() if key != MACHINE_TAG}
 
 
 def is_metadata_tag_key(key: str) -> bool:
     """Return whether EC2 allows this tag key in instance metadata.
 
-    The kube-ha agent reads its instance's tags from the metadata. A control plane instance can therefore have only such
-    tag keys. Volumes and network interfaces have no such restriction.
+    With any other key, the metadata has no tags at all, and the agent takes its own tags from its user data.
     """
     return METADATA_TAG_KEY.fullmatch(key) is not None

@@ -14,11 +14,12 @@ def offered(machine: Machine) -> list[tuple[bool, list[Document]]]:
     """
     if machine.cloud != "aws":
         return []
-    kubernetes = machine.kubernetes
+    kubernetes, tags = machine.kubernetes, machine.kubernetes.workload_tags
     return [
         (kubernetes.pod_identity, pod_identity.objects(machine)),
         (kubernetes.load_balancers, [*service_balancers.objects(), *cloud_controller.load_balancer_permissions()]),
         (kubernetes.autoscaler, autoscaler.objects(machine)),
+        (kubernetes.load_balancers and bool(tags), service_balancers.tag_objects(tags)),
     ]
 
 

@@ -112,6 +112,7 @@ def controller_deployment(machine: Machine) -> Document:
         "endpoint": "unix:///csi/csi.sock",
         # This tag limits the IAM role to the cluster's own volumes, and lets `kube-ha down` find them.
         "k8s-tag-cluster-id": machine.cluster,
+        **({"extra-tags": tags} if (tags := machine.kubernetes.workload_tags) else {}),
     }
     common = {"csi-address": "/csi/csi.sock", "leader-election": "true"}
     sidecars = {

@@ -4,6 +4,7 @@ The controller creates a Classic Load Balancer unless the Service has the `nlb` 
 that annotation. A Service that sets a load balancer class or another type has its own controller and is not changed.
 """
 
+import json
 from collections.abc import Iterable
 from typing import Any, Final
 
@@ -12,6 +13,7 @@ from kube_ha.node.addons.workloads import Document
 
 NAME: Final = "kube-ha-network-load-balancers"
 TYPE_ANNOTATION: Final = "service.beta.kubernetes.io/aws-load-balancer-type"
+TAGS_ANNOTATION: Final = "service.beta.kubernetes.io/aws-load-balancer-additional-resource-tags"
 NETWORK: Final = "nlb"
 
 CONTROLLER: Final = "service-lb-controller"
@@ -26,18 +28,34 @@ always allows the node ports.
 
 def objects() -> list[Document]:
     """Return the admission policy that adds the `nlb` annotation to Services."""
-    expression = f"Object{{metadata: Object.metadata{{annotations: {{'{TYPE_ANNOTATION}': '{NETWORK}'}}}}}}"
+    return _default_annotation(NAME, TYPE_ANNOTATION, NETWORK, "no-type", {})
+
+
+def tag_objects(tags: str) -> list[Document]:
+    """Return the admission policy that gives new load balancers these tags, unless the Service lists its own."""
+    conditions = {
+        "own-type": f"object.metadata.?annotations[?'{TYPE_ANNOTATION}'].orValue('{NETWORK}') == '{NETWORK}'",
+        # The controller's role may set tags only while it creates a resource.
+        "new": "oldObject == null || oldObject.spec.?type.orValue('') != 'LoadBalancer'",
+    }
+    return _default_annotation("kube-ha-load-balancer-tags", TAGS_ANNOTATION, tags, "no-tags", conditions)
+
+
+def _default_annotation(name: str, key: str, value: str, absent: str, conditions: dict[str, str]) -> list[Document]:
+    """Return a policy that adds a missing annotation. `absent` is the name of that condition."""
+    annotations = json.dumps({key: value}, ensure_ascii=False)
     return admission.objects(
-        NAME,
+        name,
         matchConstraints=admission.match_constraints("services", "CREATE", "UPDATE"),
         matchConditions=admission.conditions(
             {
                 "load-balancer": "object.spec.?type.orValue('') == 'LoadBalancer'",
                 "no-class": "!has(object.spec.loadBalancerClass)",
-                "no-type": f"!object.metadata.?annotations[?'{TYPE_ANNOTATION}'].hasValue()",
+                absent: f"!object.metadata.?annotations[?'{key}'].hasValue()",
+                **conditions,
             }
         ),
-        mutations=[admission.apply_mutation(expression)],
+        mutations=[admission.apply_mutation(f"Object{{metadata: Object.metadata{{annotations: {annotations}}}}}")],
     )
 
 

@@ -101,6 +101,8 @@ class Kubernetes(Document):
     first_protection: bool = False
     """Value of `overload.protect` with which the cluster was created. The cluster configuration replaces it."""
     node_port_addresses: tuple[str, ...] = ()
+    workload_tags: str = ""
+    """Tags for the volumes and load balancers that Kubernetes creates, as `a=b,c=d`."""
 
 
 class PodSecurity(Document):

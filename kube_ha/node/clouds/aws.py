@@ -29,6 +29,7 @@ from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 from kube_ha.node.base import codes, size
 from kube_ha.node.base.cloud import OUTAGES, Cloud, CloudError, Instance, KnownMachine
+from kube_ha.node.base.machine import MACHINE_FILE
 from kube_ha.node.base.waiting import wait_until
 from kube_ha.node.clouds import aws_machines, aws_network, aws_slots
 from kube_ha.node.clouds.aws_circuit_breaker import CircuitBreaker
@@ -83,6 +84,8 @@ CLUSTER_TAG: Final = "kube-ha:cluster"
 MACHINE_TAG: Final = "kube-ha:machine"
 PODS_TAG: Final = "kube-ha:pods"
 UID_TAG: Final = "kube-ha:uid"
+DOCUMENT_FIELDS: Final = {CLUSTER_TAG: "cluster", UID_TAG: "uid", ROLE_TAG: "role", MACHINE_TAG: "name"}
+"""Maps each tag to the field of the machine document that has the same value."""
 
 
 def connect(bucket: str) -> Cloud:
@@ -248,7 +251,7 @@ class Aws(Objects, Groups):
         return [group for page in pages for group in page["AutoScalingGroups"]]
 
     def _machine(self, identity: str, group: Any) -> str:
-        self._slot = self._slot or self._metadata.tag(MACHINE_TAG)
+        self._slot = self._slot or self._tag(MACHINE_TAG)
         if self._slot is None:
             folder = f"clusters/{self._uid}/slots/{group['AutoScalingGroupName']}/"
             states = {entry["InstanceId"]: entry["LifecycleState"] for entry in group["Instances"]}
@@ -296,7 +299,7 @@ class Aws(Objects, Groups):
     def _volume(self) -> Any:
         criteria = {
             f"tag:{CLUSTER_TAG}": self._cluster,
-            f"tag:{MACHINE_TAG}": str(self._metadata.tag(MACHINE_TAG)),
+            f"tag:{MACHINE_TAG}": str(self._tag(MACHINE_TAG)),
             "availability-zone": self._metadata("placement/availability-zone"),
         }
         with translate_errors("volume"):
@@ -329,8 +332,14 @@ class Aws(Objects, Groups):
     def _cluster(self) -> str:
         return self._required_tag(CLUSTER_TAG)
 
+    def _tag(self, key: str) -> str | None:
+        """Return a tag of kube-ha. The metadata has no tags if one of the user's keys has a space or a slash."""
+        if (value := self._metadata.tag(key)) is None and MACHINE_FILE.is_file():
+            return json.loads(MACHINE_FILE.read_bytes()).get(DOCUMENT_FIELDS[key]) or None
+        return value
+
     def _required_tag(self, key: str) -> str:
-        value = self._metadata.tag(key)
+        value = self._tag(key)
         if value is None:
             raise CloudError(f"this instance has no {key} tag, so it was not launched from a kube-ha launch template")
         return value

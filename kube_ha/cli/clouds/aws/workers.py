@@ -39,6 +39,9 @@ def launch_command(stack: str, region: str, zone: str, profile: str, resources: 
     # Control plane nodes use the cluster tag to find the interface for pod routes and to be allowed to attach volumes.
     # Load balancers of Services use the Kubernetes tag to find their targets.
     tags = {"network-interface": {CLUSTER_TAG: stack}, "instance": {CLUSTER_TAG: stack, kubernetes_tag(stack): OWNED}}
+    launched = (pair for entry in machine.get("tagSpecifications", ()) for pair in entry["tags"].items())
+    if own := {key: value for key, value in launched if key != "Name" and not key.startswith("kube-ha:")}:
+        tags = {kind: {**own, **tags.get(kind, {})} for kind in (*tags, "volume")}
     disk = f"VolumeSize={ROOT_GIB[Role.MASTER]},VolumeType=gp3,DeleteOnTermination=true"
     options = {
         "region": region,
