@@ -77,6 +77,10 @@ class CloudCommands:
         """Return the machines of a self-managed cluster, including its workers."""
         raise RefusedError("kube-ha does not support listing machines in this cloud")
 
+    def launch_failures(self, engine: Engine) -> list[str]:
+        """Return the cloud's reason for each group of machines that cannot launch an instance."""
+        return []
+
     def absent_workers(self, engine: Engine) -> Collection[str]:
         """Return the names of the dead workers that nothing replaces. Updates continue without them."""
         return ()

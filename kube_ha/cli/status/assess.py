@@ -27,6 +27,7 @@ VICTIMS: Final = ("aggregated-apis", "leaders", "kube-apiserver", "kube-controll
 """Subjects of the warnings that an overload also causes. Their usual advice would then mislead."""
 
 READ_LOG: Final = "Read the agent's log: `kube-ha logs {machine} --stack {stack}`"
+FIX_LAUNCH: Final = "Remove the cause of the failed launch, or choose another instance type. The cloud keeps trying"
 LIST_PODS: Final = "Check `kubectl get pods --namespace kube-system`"
 RETEST: Final = "Run `kube-ha snapshot --stack {stack}`, then `kube-ha verify-snapshot --stack {stack}`"
 CHECK_LINK: Final = "Check the network traffic of {machine} and its bandwidth limit"
@@ -232,6 +233,8 @@ def cluster_problems(observed: Observations, machines: Sequence[MachineStatus]) 
             next_step = READ_LOG.format(machine=machine.name, stack=stack)
             if instance and is_overloaded(observed.heartbeats):
                 next_step = causes.AFTER_CAUSE
+            if not instance and observed.launch_failures:
+                next_step = FIX_LAUNCH
             yield Issue(f"{machine.name}: {machine.state}", (instance and instance.next_step) or next_step)
     for part in observed.parts:
         if part.problem:
@@ -267,6 +270,7 @@ def other_warnings(observed: Observations, heartbeats: Mapping[str, Heartbeat]) 
             f"cannot read the {source}: {error}",
             "This report is incomplete. Fix the error, then run `kube-ha status` again",
         )
+    yield from (Issue(message, FIX_LAUNCH) for message in observed.launch_failures)
     yield from (Issue(message, held_drains.NEXT_STEP) for message in observed.held_drains)
     if observed.has_exposed_keys:
         yield Issue(exposed_keys.WARNING, exposed_keys.ADVICE.format(stack=stack))

@@ -75,6 +75,7 @@ class Collector:
         with record_error(observed, "cloud"):
             observed.instances = self._cloud.instances(self._engine)
             observed.images = self._cloud.machine_images(self._engine)
+            observed.launch_failures = self._cloud.launch_failures(self._engine)
         others = [instance.machine for instance in observed.instances or () if instance.role != WORKER]
         with record_error(observed, "bucket"):
             names = filter(None, {*declared_machines(self._declaration), *others})

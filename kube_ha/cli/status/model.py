@@ -70,6 +70,7 @@ class Observations:
     """Time of the last `kube-ha outdated` for this stack on this workstation."""
     missing_fixes: Sequence[Behind] = ()
     has_exposed_keys: bool = False
+    launch_failures: Sequence[str] = ()
 
 
 @dataclass(frozen=True)

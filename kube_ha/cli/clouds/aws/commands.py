@@ -58,6 +58,9 @@ class AwsCommands(CloudCommands):
     def instances(self, engine: Engine) -> list[Instance]:
         return list(status.instances(session.for_stack(engine), engine.resources()))
 
+    def launch_failures(self, engine: Engine) -> list[str]:
+        return list(status.launch_failures(session.for_stack(engine), engine.resources()))
+
     def machine_images(self, engine: Engine) -> list[Image]:
         return machine_images.in_use(session.for_stack(engine), engine.resources())
 

@@ -5,7 +5,8 @@ from typing import Any, Final
 
 from kube_ha.cli.status.model import Instance, ManagedPart
 from kube_ha.components.aws.policies import MACHINE_TAG, ROLE_TAG, WORKER
-from kube_ha.node.clouds.aws_groups import is_outdated, tag
+from kube_ha.node.base.cloud import Stage
+from kube_ha.node.clouds.aws_groups import is_outdated, stage_of, tag
 from kube_ha.operations.base.stack_state import Resource
 from kube_ha.operations.clouds.aws.session import Aws, explain_errors
 from kube_ha.policy.clusters import EKS
@@ -16,14 +17,35 @@ UPDATING: Final = ("CREATING", "UPDATING", "PENDING")
 
 
 def instances(aws: Aws, resources: Sequence[Resource]) -> Iterator[Instance]:
+    for group in groups(aws, resources):
+        yield from group_instances(group)
+
+
+def launch_failures(aws: Aws, resources: Sequence[Resource]) -> Iterator[str]:
+    """Yield Auto Scaling's reason for each group that lacks an instance because its last launch has failed."""
+    for group in groups(aws, resources):
+        if (
+            sum(stage_of(entry) in (Stage.STARTING, Stage.SERVING) for entry in group["Instances"])
+            >= group["DesiredCapacity"]
+        ):
+            continue
+        name = group["AutoScalingGroupName"]
+        with explain_errors(aws.profile):
+            listing = aws.client("autoscaling").describe_scaling_activities(AutoScalingGroupName=name, MaxRecords=20)
+        launches = (entry for entry in listing["Activities"] if entry.get("Description", "").startswith("Launching"))
+        ended = [entry for entry in launches if entry["StatusCode"] in ("Successful", "Failed", "Cancelled")]
+        if ended and (last := max(ended, key=lambda entry: entry["StartTime"]))["StatusCode"] != "Successful":
+            yield f"Auto Scaling cannot launch an instance in {name}: {last.get('StatusMessage') or last['Description']}"
+
+
+def groups(aws: Aws, resources: Sequence[Resource]) -> Iterator[Mapping[str, Any]]:
     names = [resource["outputs"]["name"] for resource in resources if resource["type"] == GROUP]
     with explain_errors(aws.profile):
         for start in range(0, len(names), MAX_GROUP_NAMES):
             batch = names[start : start + MAX_GROUP_NAMES]
-            for group in aws.list_all(
+            yield from aws.list_all(
                 "autoscaling", "describe_auto_scaling_groups", "AutoScalingGroups", AutoScalingGroupNames=batch
-            ):
-                yield from group_instances(group)
+            )
 
 
 def group_instances(group: Mapping[str, Any]) -> Iterator[Instance]:

@@ -65,3 +65,9 @@ def delete_auto_scaling_group(self: Any) -> Any:
             targets.deregister(group, state.instance.id)
             group.ec2_backend.terminate_instances([state.instance.id])
     return EmptyResult()
+
+
+@replace_method(AutoScalingResponse)
+def describe_scaling_activities(self: Any) -> Any:
+    """Return no activities, because the emulator keeps no history of launches."""
+    return ActionResult({"Activities": []})
