@@ -147,6 +147,17 @@ class BackupSettings(TypedDict, total=False):
     critical scenario."""
 
 
+class EgressRule(TypedDict, total=False):
+    """Outbound traffic that control plane nodes and etcd machines may send."""
+
+    port: Required[OrOutput[int]]
+    """Destination port."""
+    protocol: OrOutput[Literal["tcp", "udp"]]
+    """Protocol of the traffic. Default: tcp."""
+    cidr: OrOutput[str]
+    """Range of the destination addresses. Default: 0.0.0.0/0."""
+
+
 class NetworkSettings(TypedDict, total=False):
     """Address ranges. They must not overlap."""
 
@@ -163,6 +174,9 @@ class NetworkSettings(TypedDict, total=False):
     node_port_addresses: OrOutput[Sequence[OrOutput[str]]]
     """On your own hosts: ranges of the hosts' addresses that serve NodePorts. 0.0.0.0/0 selects every address,
     including the virtual address. Default: only each host's `address`."""
+    egress: OrOutput[Sequence[OrOutput[EgressRule]]]
+    """Up to 20 further rules for outbound traffic from control plane nodes and etcd machines, such as to an audit
+    webhook. HTTPS and the ports of the proxy, the registries and the OIDC issuer need no rule."""
     dns_domain: OrOutput[str]
     """DNS domain of the cluster's Services. It cannot change later. Default: cluster.local."""
 

@@ -32,5 +32,5 @@ def describe_omitted(tags: Mapping[str, str]) -> str:
         return ""
     return (
         f"The volumes and load balancers that Kubernetes creates will lack these tags: {', '.join(omitted)}. Use only"
-        f" letters, digits, spaces and . : / + @ - _, at most {MAX_BYTES} bytes in all, and no key of Kubernetes itself."
+        f" letters, digits, spaces and . : / + @ - _, at most {MAX_BYTES} bytes in all, and no key of Kubernetes."
     )

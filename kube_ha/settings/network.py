@@ -106,7 +106,7 @@ class NetworkSettings(Group):
     """
     egress: Annotated[tuple[EgressRule, ...], only(AWS), change(IN_PLACE)] = Field(default=(), max_length=20)
     """Up to 20 further rules for outbound traffic from control plane nodes and etcd machines, such as to an audit
-    webhook. HTTPS and the ports of the proxy, the registries and the OIDC issuer need no rule. Workers may send anything.
+    webhook. HTTPS and the ports of the proxy, the registries and the OIDC issuer need no rule.
     """
     dns_domain: Annotated[str, SELF_MANAGED, change(REFUSED)] = DEFAULT_DNS_DOMAIN
     """DNS domain of the cluster's Services. It cannot change later."""

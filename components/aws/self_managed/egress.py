@@ -11,7 +11,7 @@ from kube_ha.settings.stack import Settings
 
 DEFAULT_PORTS: Final = {"http": 80, "https": 443, "socks5": 1080}
 DNS_AND_TIME: Final = (EgressRule(port=53), EgressRule(port=53, protocol="udp"), EgressRule(port=123, protocol="udp"))
-"""Only Amazon's own servers bypass security groups. A VPC's owner can name others at any time, so any address counts."""
+"""Only Amazon's own servers bypass security groups. A VPC's owner can name others at any time."""
 
 
 def rules(settings: Settings, role: Role) -> Iterator[EgressRule]:

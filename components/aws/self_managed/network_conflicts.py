@@ -16,8 +16,8 @@ def find(network: NetworkInfo, settings: Settings, *, cluster: str, account: str
         yield from vpc.overlaps(settings.network.ranges)
         if vpc.owner not in ("", account):
             yield (
-                f"{SETTING}.vpc: account {vpc.owner} owns {vpc.id}, so account {account} may not add the routes, address"
-                " reservations and private DNS zone that the cluster needs. Use a VPC of this account, or EKS."
+                f"{SETTING}.vpc: account {vpc.owner} owns {vpc.id}, so account {account} may not add the routes,"
+                " address reservations and private DNS zone of the cluster. Use a VPC of this account, or EKS."
             )
     for table, subnet in {subnet.table_id: subnet for subnet in network.private.values()}.items():
         if subnet.table_cluster not in ("", cluster):

@@ -55,6 +55,7 @@ def main(arguments: Sequence[str]) -> int:
         "--plain", choices=plain_pulumi.CASES, help="with --boot: run this case with `pulumi` commands only"
     )
     run.add_argument("--old-image", action="store_true", help="with --boot: start on an old Debian 12 image")
+    run.add_argument("--tag", action="append", metavar="KEY=VALUE", help="give the stack this tag")
     run.add_argument("--report", type=Path, help="path of the HTML report (default: build/rehearsal/<stack>.html)")
     commands.add_parser("env", help="print shell exports for previewing any Pulumi program with the mock providers")
     options = parser.parse_args(arguments)
@@ -68,6 +69,8 @@ def main(arguments: Sequence[str]) -> int:
             if options.old_image:
                 image = debian_images.image_id(12, host_platform().architecture, debian_images.OLD_DAYS)
                 project.configure({"machines": {"image": image}})
+            if options.tag:
+                project.configure({"tags": dict(tag.split("=", 1) for tag in options.tag)})
             project.check()
             if options.boot and not sandbox.label():
                 booted.prepare(options.stack, project.settings)

@@ -45,6 +45,8 @@ def test_aws_stack_lifecycle_with_booted_machines(tmp_path: Path) -> None:
         "--stack=dev-aws",
         "--boot",
         "--old-image",
+        # With a space in a key, the instance metadata has no tags.
+        "--tag=Cost Center=42",
         f"--report={tmp_path / 'page.html'}",
     ]
     result = subprocess.run(command, cwd=REPOSITORY, capture_output=True, text=True, check=False)

@@ -35,7 +35,8 @@ def launch_failures(aws: Aws, resources: Sequence[Resource]) -> Iterator[str]:
         launches = (entry for entry in listing["Activities"] if entry.get("Description", "").startswith("Launching"))
         ended = [entry for entry in launches if entry["StatusCode"] in ("Successful", "Failed", "Cancelled")]
         if ended and (last := max(ended, key=lambda entry: entry["StartTime"]))["StatusCode"] != "Successful":
-            yield f"Auto Scaling cannot launch an instance in {name}: {last.get('StatusMessage') or last['Description']}"
+            reason = last.get("StatusMessage") or last["Description"]
+            yield f"Auto Scaling cannot launch an instance in {name}: {reason}"
 
 
 def groups(aws: Aws, resources: Sequence[Resource]) -> Iterator[Mapping[str, Any]]:

@@ -3,12 +3,14 @@
 import time
 from collections.abc import Iterator
 from typing import Any
+from unittest.mock import Mock
 
 import boto3
 import pytest
 from botocore.exceptions import ClientError
 from moto import mock_aws
 
+from kube_ha.node.base import size
 from kube_ha.node.base.cloud import CloudError
 from kube_ha.node.clouds import aws_network, ec2_metadata
 from kube_ha.node.clouds.aws import Aws
@@ -54,8 +56,20 @@ def test_interface_is_found_in_the_cluster_vpc_when_vpcs_overlap(ec2: Any) -> No
 
 def test_no_interface_is_found_without_a_cluster_vpc(ec2: Any) -> None:
     create_network(ec2, {})
-    with pytest.raises(CloudError, match=f"no network interface has the address {ADDRESS}"):
+    with pytest.raises(CloudError, match="no route table matches"):
         PodRoutes(ec2, OWN).interface_of(ADDRESS)
+
+
+def test_pod_routes_need_no_tags_if_the_bucket_names_the_tables(ec2: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    create_network(ec2, {"owner": "network"})
+    (table,) = ec2.describe_route_tables(Filters=[{"Name": "tag:owner", "Values": ["network"]}])["RouteTables"]
+    metadata = {"tags/instance/kube-ha:cluster": "prod-aws", "placement/region": "eu-west-1"}
+    monkeypatch.setattr(ec2_metadata.Metadata, "__call__", lambda _, path: metadata[path])
+    stack = size.Size(masters=3, route_tables=(table["RouteTableId"],))
+    monkeypatch.setattr(Aws, "get", Mock(side_effect=[(stack.encode(), ""), CloudError("S3 is down")]))
+    cloud = Aws("bucket")
+    cloud.route("10.244.1.0/24", ADDRESS)
+    assert cloud.routes() == {"10.244.1.0/24": ADDRESS}
 
 
 def test_volume_of_an_earlier_stack_with_the_same_name_is_ignored(ec2: Any, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -2,10 +2,12 @@
 
 import json
 from dataclasses import replace
+from unittest.mock import Mock
 
 import pytest
 
 from kube_ha.cli.clouds.aws import status as aws
+from kube_ha.cli.clouds.aws.status import GROUP, launch_failures
 from kube_ha.cli.clouds.azure import status as azure
 from kube_ha.cli.clouds.gcp import status as gcp
 from kube_ha.cli.status import show
@@ -199,3 +201,28 @@ def test_worker_that_has_not_joined_is_named_and_becomes_a_problem_when_an_agent
     assert messages(report.warnings) == ["workers have no Node: i-stuck"]
     observed.heartbeats["master-1"] = beat("master-1", warnings={"new-machines": "i-stuck does not work"})
     assert messages(assess(observed).problems) == ["master-1: i-stuck does not work"]
+
+
+@pytest.mark.parametrize(
+    ("states", "history", "is_shown"),
+    [
+        ([], ["Successful", "Failed"], True),
+        (["Terminating:Wait"], ["Cancelled", "InProgress"], True),
+        ([], ["Failed", "Successful"], False),
+        (["Pending"], ["Failed"], False),
+    ],
+)
+def test_a_failed_launch_is_shown_with_the_reason_of_auto_scaling(observed, states, history, is_shown):
+    aws, instances = Mock(), [{"LifecycleState": state} for state in states]
+    aws.list_all.return_value = [{"AutoScalingGroupName": "a", "DesiredCapacity": 1, "Instances": instances}]
+    launch = {"Description": "Launching a new EC2 instance.", "StatusMessage": "Insufficient capacity."}
+    activities = [{**launch, "StatusCode": code, "StartTime": time} for time, code in enumerate(history)]
+    activities.append({"Description": "Terminating EC2 instance: i-1", "StatusCode": "Successful", "StartTime": 9})
+    aws.client().describe_scaling_activities.return_value = {"Activities": activities}
+    observed.launch_failures = list(launch_failures(aws, [{"type": GROUP, "outputs": {"name": "a"}}]))
+    observed.instances = observed.instances[1:]
+    report = assess(observed)
+    assert (
+        messages(report.warnings) == ["Auto Scaling cannot launch an instance in a: Insufficient capacity."] * is_shown
+    )
+    assert ("failed launch" in report.problems[0].next_step) is is_shown

@@ -59,3 +59,21 @@ def test_too_small_or_missing_subnet_is_a_problem(aws: Aws) -> None:
         (finding,) = existing_network.findings(aws, STACK, settings_with_subnet(subnet))
         assert finding.kind is Kind.PROBLEM
         assert expected in finding.text
+
+
+def test_down_deletes_only_the_routes_to_the_clusters_deleted_nodes(aws: Aws) -> None:
+    ec2, subnet = aws.client("ec2"), new_subnet(aws)
+    table = ec2.create_route_table(VpcId=subnet["VpcId"])["RouteTable"]["RouteTableId"]
+    gone, alive = (occupy(aws, subnet, address, STACK) for address in (ADDRESS, "172.20.0.17"))
+    for cidr, interface in {"10.244.1.0/24": gone, "10.244.2.0/24": alive, "192.168.0.0/24": gone}.items():
+        ec2.create_route(RouteTableId=table, DestinationCidrBlock=cidr, NetworkInterfaceId=interface)
+    ec2.delete_network_interface(NetworkInterfaceId=gone)
+    tags = [
+        {"type": "aws:ec2/tag:Tag", "outputs": {"key": "kube-ha:pods", "resourceId": id_}} for id_ in (table, "rtb-0")
+    ]
+    assert list(existing_network.delete_pod_routes(aws, tags, settings_of(STACK).network.pod_cidr)) == []
+    routes = ec2.describe_route_tables(RouteTableIds=[table])["RouteTables"][0]["Routes"]
+    assert {r["DestinationCidrBlock"] for r in routes if "NetworkInterfaceId" in r} == {
+        "10.244.2.0/24",
+        "192.168.0.0/24",
+    }

@@ -34,7 +34,7 @@ def balanced(machine: Machine, world: EmulatedAccount, api: ApiServer) -> Iterat
     create_public_subnet(world)
     world.allow(machine.role, worlds.policy_with("master", addOns={"loadBalancers": True}))
     off = worlds.without_add_ons(master_document(machine.cloud.instance().provider_id))
-    on = with_kubernetes(off, load_balancers=True)
+    on = with_kubernetes(off, load_balancers=True, workload_tags="Cost Center=Büro 42")
     apply_objects(api.kubectl, off)
     api.kubectl("create", "--filename=-", stdin=json.dumps(service("before")))
     apply_objects(api.kubectl, on)
@@ -97,7 +97,9 @@ def test_load_balancer_is_created_and_deleted_with_its_service(
     (zone,) = created["AvailabilityZones"]
     assert zone["SubnetId"] != world.subnet, "the load balancer must not be in the private subnet"
     arn = created["LoadBalancerArn"]
-    assert CLUSTER_TAG in world.ask("elbv2", "describe_tags", ResourceArns=[arn])["TagDescriptions"][0]["Tags"]
+    tags = world.ask("elbv2", "describe_tags", ResourceArns=[arn])["TagDescriptions"][0]["Tags"]
+    assert CLUSTER_TAG in tags
+    assert {"Key": "Cost Center", "Value": "Büro 42"} in tags
     (group,) = world.ask("ec2", "describe_security_groups", GroupIds=created["SecurityGroups"])["SecurityGroups"]
     (web,) = [item for item in group["IpPermissions"] if item.get("FromPort") == 80]
     assert [item["CidrIp"] for item in web["IpRanges"]] == SOURCES
