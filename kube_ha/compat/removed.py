@@ -12,7 +12,7 @@ from kube_ha.hosts.rollout import pending_of
 from kube_ha.node.base.released_sentences import CHECKS_FAILED, CHECKS_PENDING
 from kube_ha.node.base.step import StepError
 from kube_ha.node.base.waiting import wait_until
-from kube_ha.node.boot import packages
+from kube_ha.node.boot import apt_archive
 from kube_ha.node.etcd.health import Level
 
 Checksums = Mapping[str, Mapping[str, str]]
@@ -38,7 +38,7 @@ def label_selector(selector: Mapping[str, Any]) -> str:
 
 
 def await_gpgv() -> None:
-    if not wait_until(lambda: shutil.which("gpgv"), packages.TIMEOUT_SECONDS, 1):
+    if not wait_until(lambda: shutil.which("gpgv"), apt_archive.TIMEOUT_SECONDS, 1):
         raise StepError("gpgv is not installed yet")
 
 

@@ -65,7 +65,8 @@ def look_up(
             )
             report_problems([problem], is_running=is_running)
         subnets[zone] = pulumi.Output.from_input(subnet.id)
-        blocks.append(IPv4Network(subnet.cidr_block))
+        if subnet.cidr_block:
+            blocks.append(IPv4Network(subnet.cidr_block))
     return ClusterNetwork(
         vpc_id=network_settings.vpc, cidr=str(vpc.primary), subnets=subnets, secondary_cidrs=vpc.secondary_cidrs(blocks)
     )

@@ -108,7 +108,9 @@ def test_settings_add_five_objects_and_change_no_other_resource(cloud):
     )
     assert sum("userData" in inputs for inputs in plain.values()) >= 3
     assert {key: configured[key] for key in plain} == plain
-    assert {configured[key]["key"] for key in configured.keys() - plain.keys()} == {*KEYS, PROGRAM}
+    proxy_rule = ["shop-masters-tcp-80-0.0.0.0/0"] if cloud == "aws" else []
+    added = {configured[key].get("key", key[1]) for key in configured.keys() - plain.keys()}
+    assert added == {*KEYS, PROGRAM, *proxy_rule}
 
 
 @CLOUDS
