@@ -127,11 +127,9 @@ class SecurityGroups(pulumi.ComponentResource):
         self.add_worker_rules(workers)
         self.add_node_rules(masters, members, workers)
         for role, rules in args.egress.items():
+            owner = masters if role is Role.MASTER else members
             for rule in rules:
-                label, owner = (
-                    f"{role}s-{rule.protocol}-{rule.port}-{rule.cidr}",
-                    masters if role is Role.MASTER else members,
-                )
+                label = f"{role}s-{rule.protocol}-{rule.port}-{rule.cidr}"
                 self.egress(label, owner, (rule.port, rule.port), cidr=str(rule.cidr), protocol=rule.protocol)
         self.register_outputs({"masters": self.masters, "members": self.members})
 
@@ -241,9 +239,8 @@ class SecurityGroups(pulumi.ComponentResource):
         **peer: Any,
     ) -> None:
         # EC2 refuses a rule that a group already has.
-        if (
-            key := (kind, owner, ports, peer.get("protocol", "tcp"), peer.get("group"), peer.get("cidr"))
-        ) in self._rules:
+        key = (kind, owner, ports, peer.get("protocol", "tcp"), peer.get("group"), peer.get("cidr"))
+        if key in self._rules:
             return
         self._rules.add(key)
         first, last = ports or (None, None)

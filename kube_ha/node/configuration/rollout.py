@@ -88,8 +88,12 @@ class Configure(Step):
         )
         self._background.start()
 
+    @property
+    def _is_moving(self) -> bool:
+        return time.monotonic() - self._progress[1] < HAND_OFF_SECONDS
+
     def _pause(self) -> float:
-        return MOVING_SECONDS if time.monotonic() - self._progress[1] < HAND_OFF_SECONDS else BUSY_SECONDS
+        return MOVING_SECONDS if self._is_moving else BUSY_SECONDS
 
     def restore(self, context: Context) -> None:
         """Use the working configuration, and undo a change that a crash or a power failure interrupted."""
@@ -126,9 +130,8 @@ class Configure(Step):
             self._pending = target(context, desired, progress) is not None
             if progress != self._progress[0]:
                 self._progress = (progress, time.monotonic())
-            is_recent = time.monotonic() - self._progress[1] < HAND_OFF_SECONDS
             # The main loop checks the other machines, which costs more than reading the lock.
-            if self._pending and is_recent and not context.lock.is_taken():
+            if self._pending and self._is_moving and not context.lock.is_taken():
                 context.wake.set()
             if self._worker_guard.revision != revision:
                 self._worker_guard = WorkerGuard(revision)
