@@ -33,6 +33,7 @@ EXITS: Final = tuple(f"{part}-exit" for part in Part)
 API_IS_DOWN: Final = "The API is down. Pods keep running, but nothing is deployed, scaled or moved."
 API_IS_SLOW: Final = "Requests to the API are slow or fail."
 API_MAY_WORK: Final = "This workstation cannot use the API. Other clients may be unaffected."
+API_MAY_FAIL: Final = "The API responded, but may fail at any time, because it depends on unhealthy machines."
 UNKNOWN: Final = "Unknown, because this report is incomplete."
 IMPACTS: Final = {
     QUORUM: API_IS_DOWN,
@@ -151,6 +152,8 @@ def find(issues: Sequence[Issue], machines: Sequence[MachineStatus]) -> Incident
     unrelated = [issue for issue in dict.fromkeys((*symptoms, *issues)) if issue not in connected]
     if cause.subject == UNREAD_SOURCE:
         return Incident(cause, UNKNOWN, related, unrelated)
+    if causality.blocking and symptoms[0].subject in RISKS:
+        return Incident(cause, API_MAY_FAIL, related, unrelated)
     is_down = bool(causality.blocking) or cause.subject != API
     return Incident(cause, describe_impact(symptoms, is_api_down=is_down), related, unrelated)
 

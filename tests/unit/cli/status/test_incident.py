@@ -88,6 +88,7 @@ EXIT = {"kube-apiserver-exit": "kube-apiserver exits"}
 SURVIVOR = {"message": "no leader", "warnings": {**EXIT, "memory": "killed"}}
 FULL = {"message": "the volume is full", "etcd": None, "warnings": {"disk": "full", "etcd-exit": "no space"}}
 BROKEN = {"message": "not ready", "warnings": EXIT}
+RESTORING = {"message": "restoring"}
 DNS = {"warnings": {"dns": "down"}}
 
 
@@ -99,6 +100,10 @@ DNS = {"warnings": {"dns": "down"}}
         (cluster("timeout", one=FULL, two=FULL, three={"message": "no leader"}), "disk", "The API is down", []),
         (cluster("timeout", one=BROKEN, two=BROKEN, three=BROKEN), "kube-apiserver-exit", "The API is down", []),
         (cluster(one={**BROKEN, "warnings": {**EXIT, "disk": "9% free"}}), "kube-apiserver-exit", "None", ["disk"]),
+        (
+            cluster(one=RESTORING, two=RESTORING, three=RESTORING),
+            "unhealthy-machine", "may fail at any time", ["unhealthy-machine"] * 2,
+        ),
         (cluster("timeout"), "api", "This workstation", []),
         (cluster("timeout", lost=["master-1"]), "api", "This workstation", ["lost-machine"]),
         (cluster(one={"message": "booting", **DNS}, two=DNS), "dns", "resolve names", ["unhealthy-machine"]),
