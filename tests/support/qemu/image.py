@@ -67,6 +67,8 @@ def write(disk):
         subprocess.run(["cp", "--archive", "--parents", *tools, *python, root], cwd="/", check=True)
         for folder in {parent for path in python for parent in path.parents}:
             inside(root, folder).chmod(0o755)
+        # Debian empties /tmp at boot, and this checkout's environment may be there.
+        (root / "etc/tmpfiles.d/tmp.conf").write_text("d /tmp 1777 root root -\n")
         inside(root, cache.root()).chmod(0o700)
         shutil.copytree(REPOSITORY, inside(root, CHECKOUT), ignore=shutil.ignore_patterns(*NOT_CLONED))
         inside(root, CHECKOUT / ".venv").symlink_to(environment)
