@@ -88,6 +88,18 @@ def create(name: str, memory_mb: int) -> list[Path]:
     return procs_files
 
 
+def show_memory_limit(name: str) -> None:
+    """Copy a machine's memory limit to the cgroup that the machine sees. Call this once the machine's init has started.
+
+    On cgroup v2, systemd-nspawn runs init in a subgroup without a limit, and hides the cgroups above that subgroup. The
+    agent and the kubelet would then plan with all of the host's memory.
+    """
+    for hierarchy in hierarchies():
+        group = hierarchy / PARENT / name
+        for file in group.glob("*/memory.max"):
+            file.write_text((group / "memory.max").read_text())
+
+
 def _create_parent(hierarchy: Path) -> None:
     parent = hierarchy / PARENT
     parent.mkdir(exist_ok=True)

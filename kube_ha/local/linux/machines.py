@@ -89,14 +89,16 @@ def boot(place: MachineLocation, group: MachineGroup, number: int) -> Incarnatio
             stderr=subprocess.STDOUT,
             start_new_session=True,
         )
-    container = process(started.pid)
+    container, booted = process(started.pid), time.time()
+    init = _wait_for_init(place, container)
+    cgroups.show_memory_limit(place.label)
     return Incarnation(
         id=instance_id,
         number=number,
         template=group.template,
-        booted=time.time(),
+        booted=booted,
         container=container,
-        init=_wait_for_init(place, container),
+        init=init,
     )
 
 

@@ -35,6 +35,12 @@ def kube_ha(guest, words, ending=""):
     return guest.as_user(f"{SUDO} bin/kube-ha {words} --stack local {ending}").output
 
 
+def test_nodes_report_their_own_memory(guest):
+    setup = 'eval "$(bin/kube-ha env 2>/dev/null)"; export KUBECONFIG=.state/kubeconfig-local'
+    capacities = guest.as_user(f"{setup}\nkubectl get nodes --output=jsonpath={{..capacity.memory}}").output
+    assert capacities.split() == ["2Gi", "2Gi", "2Gi", "1Gi"]
+
+
 def test_applications_work(guest):
     report = json.loads(kube_ha(guest, "verify --json", "2>/dev/null"))
     assert len(report["tested_nodes"]) == 4

@@ -131,6 +131,7 @@ class Server:
         self.boots += 1
         threading.Thread(target=self.follow_reboot, args=(self.container,), daemon=True).start()
         assert wait_until(self.accepts_logins, 120, 0.1), f"{self.name} did not boot"
+        cgroups.show_memory_limit(self.label)
         # An ARP request from before the boot would fail the bastion's next connection when it times out.
         self.site.ip("neighbour", "flush", "to", self.address)
 

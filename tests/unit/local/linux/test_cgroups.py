@@ -20,6 +20,16 @@ def test_a_missing_controller_is_refused_before_a_group_is_made(unified):
     assert not (unified / cgroups.PARENT).exists()
 
 
+def test_a_container_on_v2_finds_its_memory_limit_in_its_own_cgroup(unified):
+    machine = unified / cgroups.PARENT / "machine"
+    (machine / "payload/kubepods").mkdir(parents=True)
+    for group, limit in (("", "2147483648\n"), ("payload", "max\n"), ("payload/kubepods", "1024\n")):
+        (machine / group / "memory.max").write_text(limit)
+    cgroups.show_memory_limit("machine")
+    assert (machine / "payload/memory.max").read_text() == "2147483648\n"
+    assert (machine / "payload/kubepods/memory.max").read_text() == "1024\n"
+
+
 def test_controllers_of_v1_hierarchies_count(unified):
     (unified / "cgroup.controllers").write_text("pids\n")
     with (unified / "mounts").open("a") as mounts:
