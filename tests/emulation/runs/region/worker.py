@@ -22,9 +22,10 @@ from kube_ha.node.kubernetes.kubelet import Host
 from kube_ha.program import run
 
 assert "WORKER_HOST" in vars(control_plane), "the constant was renamed"
-control_plane.WORKER_HOST = {kind}
+control_plane.WORKER_HOST = Host(container={kind.container}, cgroup_v1={kind.cgroup_v1}, swap={kind.swap})
 run()
 """
+"""The entry point of the stack. It also runs with kube-ha 0.4.0, whose `Host` has only these fields."""
 OWNER_CREDENTIALS: Final = ("AWS_ACCESS_KEY_ID=emulated", "AWS_SECRET_ACCESS_KEY=emulated")
 """Credentials that the emulator treats as the account owner's, as it does for Pulumi."""
 
