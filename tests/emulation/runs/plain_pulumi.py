@@ -23,7 +23,7 @@ from tests.emulation.providers.aws import debian_images
 from tests.emulation.providers.aws.debian_images import Fault
 from tests.emulation.runs import booted
 from tests.emulation.runs.engine import Engine
-from tests.emulation.runs.project import REPOSITORY
+from tests.emulation.runs.project import REPOSITORY, read_stack_config
 from tests.emulation.runs.region.loop import Region
 
 OLDER, NEWER = sorted(releases.KUBERNETES.values(), key=releases.order)[-2:]
@@ -187,6 +187,10 @@ def previous_release(operator: Operator) -> Iterator[Step]:
     (folder / "__main__.py").write_text((engine.project.program / "__main__.py").read_text())
     current = file.read_text()
     file.write_text(released := current.replace(str(engine.project.program), str(folder)))
+    # The release does not know the settings that the shipped stack file has gained since.
+    ours, theirs = (read_stack_config(root / "stacks" / engine.project.file.name) for root in (REPOSITORY, folder))
+    for key in ours.keys() - theirs.keys():
+        engine.read("config", "rm", key)
     operator.set(WORKER)
     status, output = operator.pulumi("up")
     require(status == 0 and "Rollout" not in output, output[-9000:])
