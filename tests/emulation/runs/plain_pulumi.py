@@ -192,6 +192,7 @@ def previous_release(operator: Operator) -> Iterator[Step]:
     for key in ours.keys() - theirs.keys():
         engine.read("config", "rm", key)
     operator.set(WORKER)
+    operator.region.has_mirror = True
     status, output = operator.pulumi("up")
     require(status == 0 and "Rollout" not in output, output[-9000:])
     with closing(Cluster(engine)) as cluster:
@@ -208,6 +209,7 @@ def previous_release(operator: Operator) -> Iterator[Step]:
 
     for program, update in ((current, lambda: operator.up("update")), (released, go_back)):
         file.write_text(program)
+        operator.region.has_mirror = program == released
         with closing(Cluster(engine)) as cluster:
             with traffic(cluster, has_failover=False) as clients:
                 step = update()

@@ -7,6 +7,7 @@ import sys
 import threading
 import time
 from contextlib import ExitStack
+from functools import partial
 from pathlib import Path
 from typing import Final
 
@@ -49,6 +50,8 @@ class Region:
         self.aws, self.folder, self.label = aws, folder, label
         self.resolver = f"{network}.2"
         self.has_own_resolver = False
+        self.has_mirror = False
+        """Whether new workers can install Debian's packages, as those of kube-ha 0.4.0 must."""
         (folder / "volumes").mkdir(parents=True)
         self.services = Services(folder)
         self.router = Router(METADATA, self.resolver)
@@ -199,7 +202,8 @@ class Region:
             ca_certificate=self.ca_certificate,
             label=f"{self.label}-{instance.id}",
         )
-        threading.Thread(target=downloads.provide, args=(machine, downloads.images()), daemon=True).start()
+        provide = partial(downloads.provide, machine, downloads.images(), has_mirror=self.has_mirror)
+        threading.Thread(target=provide, daemon=True).start()
 
     def _stop_machine(self, instance_id: str) -> None:
         machine = self.stopping[instance_id] = self.machines.pop(instance_id)
