@@ -88,6 +88,7 @@ class Machine:
                 stderr=subprocess.STDOUT,
             )
         self.init = self._init()
+        cgroups.show_memory_limit(self.label)
         for attached in self.attached.values():
             self._create_device(attached)
 
