@@ -138,7 +138,7 @@ class Keeper(threading.Thread):
         self.started = False
         """Whether the current machine has started cloud-init."""
         self._starvation, self._is_idle = starvation.Starvation(), False
-        self._was_ready = False
+        self._was_ready = self._was_cut_off = False
         self._priority_lock = threading.Lock()
         self._healed_at = -math.inf
         self._hooks = hooks
@@ -171,9 +171,12 @@ class Keeper(threading.Thread):
         with self._priority_lock:
             age = time.time() - self.incarnation.booted if self.incarnation else 0.0
             ready = self.status is not None and self.status.ready
-            healed = time.monotonic() - self._healed_at
             crowded = processors.is_overloaded(len(cgroups.names()))
             cut_off = self._hooks.cut_off()
+            if self._was_cut_off and not cut_off:
+                # The cloud removes a cut from its state before it reconnects the machine and calls `heal`.
+                self._healed_at = time.monotonic()
+            self._was_cut_off, healed = cut_off, time.monotonic() - self._healed_at
             only_idle = needs_idle_priority(
                 cut_off=cut_off, seconds_since_heal=healed, ready=ready, age=age, crowded=crowded
             )

@@ -99,3 +99,17 @@ def test_starved_machine_loses_idle_priority_and_gets_its_full_weight_once_it_ha
 @pytest.mark.parametrize(("age", "crowded", "weight"), [(239, False, 10), (240, False, 100), (0, True, 100)])
 def test_low_weight_of_a_boot_ends_after_four_minutes_and_spares_a_crowded_host(age, crowded, weight):
     assert keeper.cpu_weight(cut_off=False, was_ready=False, age=age, crowded=crowded) == weight
+
+
+def test_machine_keeps_idle_priority_between_the_end_of_its_cut_and_the_call_of_heal(monkeypatch):
+    groups, hooks = MagicMock(), MagicMock()
+    monkeypatch.setattr(keeper, "os", MagicMock())
+    monkeypatch.setattr(keeper, "cgroups", groups)
+    monkeypatch.setattr(keeper.starvation.Starvation, "check", lambda self: False)
+    monkeypatch.setattr(keeper.processors, "is_overloaded", lambda machines: False)
+    machine_keeper = Keeper(SimpleNamespace(label="m"), None, None, hooks)
+    machine_keeper.status = SimpleNamespace(ready=True)
+    for cut_off in (True, False):
+        hooks.cut_off.return_value = cut_off
+        machine_keeper.update_cpu_priority()
+        groups.set_idle_priority.assert_called_with("m", only_idle=True)
