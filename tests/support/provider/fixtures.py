@@ -94,7 +94,7 @@ class Engine:
         """Write the program; the resource classes and `pulumi` are imported."""
         head = f"import sys; sys.path.insert(0, {str(REPOSITORY)!r})\nimport pulumi\n"
         head += "from kube_ha.local.provider.resources import *\n"
-        # As in kube-ha's own program. The engine interrupts a program after a failed resource.
+        # As in kube-ha's own program. The import hides the traceback of Pulumi's SIGINT after a failed resource.
         head += "from kube_ha.toolchain import interruption; interruption.exit_promptly_on_interrupt()\n"
         (self.folder / "__main__.py").write_text(head + textwrap.dedent(text))
 

@@ -28,8 +28,8 @@ def _binaries() -> None:
 
 
 @pytest.fixture
-def machines(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]:
-    cluster = Machines(tmp_path_factory.mktemp("versions"))
+def machines(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]:
+    cluster = Machines(tmp_path_factory.mktemp("versions"), count=getattr(request, "param", 3))
     yield cluster
     cluster.end()
 
@@ -155,20 +155,17 @@ def test_etcd_version_that_cannot_open_the_data_leaves_it_intact(machines: Machi
     assert machines.listed("member-2") == before
 
 
-def test_only_member_that_dies_in_a_downgrade_recovers_as_the_manual_says(tmp_path_factory) -> None:
+@pytest.mark.parametrize("machines", [1], indirect=True, ids=["one member"])
+def test_only_member_that_dies_in_a_downgrade_recovers_as_the_manual_says(machines: Machines) -> None:
     """docs/upgrades.md: return to the newer version, then start the downgrade again."""
-    machines = Machines(tmp_path_factory.mktemp("versions"), count=1)
-    try:
-        start_cluster(machines, NEW)
-        eventually(lambda: storage_versions(machines) == {f"{NEW}.0"}, "the data is in the newer format")
-        with case(machines, f"one member with {NEW}", f"{OLD} unprepared, {NEW}, then {OLD}", f"it has {OLD}"):
-            set_desired_version(machines, OLD)
-            machines.die("member-1")
-            boot(machines, OLD, "member-1")
-            machines.await_said("member-1", "etcd cannot start, because a newer etcd version wrote this data")
-            for version in (NEW, OLD):
-                set_desired_version(machines, version)
-                replace(machines, "member-1", version)
-                assert running_versions(machines) == {ETCD[version]}
-    finally:
-        machines.end()
+    start_cluster(machines, NEW)
+    eventually(lambda: storage_versions(machines) == {f"{NEW}.0"}, "the data is in the newer format")
+    with case(machines, f"one member with {NEW}", f"{OLD} unprepared, {NEW}, then {OLD}", f"it has {OLD}"):
+        set_desired_version(machines, OLD)
+        machines.die("member-1")
+        boot(machines, OLD, "member-1")
+        machines.await_said("member-1", "etcd cannot start, because a newer etcd version wrote this data")
+        for version in (NEW, OLD):
+            set_desired_version(machines, version)
+            replace(machines, "member-1", version)
+            assert running_versions(machines) == {ETCD[version]}
