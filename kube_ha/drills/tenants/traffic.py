@@ -56,7 +56,8 @@ class Client:
                 with socket.create_connection((access.host, access.port), self._timeout) as plain:
                     plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                     connection.sock = self._tls.wrap_socket(plain, server_hostname=access.server_name or access.host)
-            headers = {**access.headers(), "Content-Type": "application/json"}
+            # client-go asks for compressed lists too. Plain lists saturate this process before the API servers.
+            headers = access.headers() | ({"Content-Type": "application/json"} if body else {"Accept-Encoding": "gzip"})
             connection.request("POST" if body else "GET", path, body, headers)
             response = connection.getresponse()
             while response.read(1 << 20):
