@@ -19,6 +19,8 @@ from tests.emulation.runs.second_year import ADMINISTRATORS
 
 CLUSTER: Final = "azure-native:containerservice:ManagedCluster"
 POOL: Final = "azure-native:containerservice:AgentPool"
+ENCRYPTION_SET: Final = "azure-native:compute:DiskEncryptionSet"
+ROLE: Final = "azure-native:authorization:RoleAssignment"
 
 
 @contextmanager
@@ -37,7 +39,7 @@ class Aks(PublishedScene):
     kinds = package("").kinds
     alarms = "azure-native:monitor:MetricAlert"
     outliving = (
-        *(":Vault", ":Key", ":DiskEncryptionSet"),
+        *(":Vault", ":Key", ":DiskEncryptionSet", ":RoleAssignment"),
         *(":ResourceGroup", ":StorageAccount", ":BlobServiceProperties", ":BlobContainer"),
         *(":BackupVault", ":BackupPolicy", ":BackupInstance"),
     )
@@ -58,6 +60,14 @@ class Aks(PublishedScene):
             "the API server has only a private address, and local accounts are disabled",
             *(["Secrets are encrypted with the stack's key"] if self.availability.etcd_key else []),
         ]
+
+    def describe_retained(self) -> str:
+        """Also check that each retained disk encryption set keeps its role, and that no other role remains."""
+        expected = sorted(entry.state["identity"]["principalId"] for entry in self.ledger.entries(ENCRYPTION_SET))
+        principals = sorted(entry.state["principalId"] for entry in self.ledger.entries(ROLE))
+        if principals != expected:
+            raise CheckError(f"destroy left roles for the principals {principals}; expected {expected}")
+        return super().describe_retained()
 
     def cluster_problems(self, cluster: Mapping[str, Any]) -> Iterator[str]:
         tier = MANAGED_PLANS[Cloud.AZURE][self.settings.scenario].tier
