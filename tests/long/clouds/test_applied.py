@@ -83,11 +83,11 @@ def label(resource: RecordedResource) -> str:
 
 @pytest.mark.timeout(900)
 def test_official_provider_applies_dev_aws(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    # Send requests for any service without an emulator endpoint to a closed port.
+    official, settings = OfficialProvider("aws", tmp_path), settings_of("dev-aws")
+    # Now that the provider is installed, send requests for any service without an emulator endpoint to a closed port.
     monkeypatch.setenv("HTTPS_PROXY", "http://127.0.0.1:9")
     monkeypatch.setenv("NO_PROXY", "127.0.0.1")
     monkeypatch.setenv("AWS_EC2_METADATA_DISABLED", "true")
-    official, settings = OfficialProvider("aws", tmp_path), settings_of("dev-aws")
     requested = [resource for resource in record_resources("dev-aws", settings) if resource.type not in NOT_EMULATED]
     references = References(settings, requested, official.types)
     resources: dict[str, dict[str, Any]] = {}
