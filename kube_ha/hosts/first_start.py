@@ -28,7 +28,8 @@ def require_open_ports(fleet: Fleet, new: Sequence[Host], firewalls: Firewalls |
             ports = [end for port, end in endpoints(host).items() if end[1] == "tcp" and connects_to(source, port)]
             if failed := fleet[source].call("blocked_ports", ports=ports):
                 down = fleet[host].call("blocked_ports", ports=failed)
-                blocked += [port for port in failed if port not in down]
+                # The service may have started between the two tests.
+                blocked += fleet[source].call("blocked_ports", ports=[port for port in failed if port not in down])
         return blocked
 
     try:

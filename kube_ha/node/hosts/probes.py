@@ -10,6 +10,9 @@ from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import Final
 
+from kube_ha.node.base.timeouts import API_PORT
+from kube_ha.node.kubernetes import startup_gate
+
 TIMEOUT_SECONDS: Final = 2.0
 SYNCS: Final = 50
 Port = Sequence[str | int]
@@ -45,7 +48,11 @@ def listen(ports: Sequence[Port], sockets: ExitStack) -> None:
 
 
 def is_blocked(port: Port, source: str) -> bool:
+    """Return whether the host with the address `source` cannot use the port."""
     address, protocol, number = port
+    # The startup gate would let this test through, although the API server is down for all other hosts.
+    if (address, protocol, number) == (source, "tcp", API_PORT) and startup_gate.is_closed():
+        return True
     with _socket(protocol) as probe:
         probe.settimeout(TIMEOUT_SECONDS)
         try:

@@ -86,5 +86,11 @@ class StartupGate(PeriodicStep):
             self._serving, self._closed_at = [], now
 
 
+def is_closed() -> bool:
+    """Return whether the gate keeps clients away from this machine's API server."""
+    command = ["nft", f"get element ip {TABLE} ports {{ {API_PORT} }}"]
+    return bool(shutil.which("nft") and output_of(command, StepError, timeout=HOLD_SECONDS, check=False))
+
+
 def load_rules(script: str) -> None:
     output_of(["nft", "--file", "-"], StepError, timeout=HOLD_SECONDS, stdin=script)

@@ -1,5 +1,6 @@
 """The order of a rollout's requests, with hosts that only record them."""
 
+from contextlib import nullcontext
 from types import SimpleNamespace
 
 import pytest
@@ -47,7 +48,10 @@ class Hosts:
 
     def run(self, *, is_first, **statuses):
         self.statuses = statuses
-        hosts = (Host(**entry(name).model_dump(), target=Target(name=name, destination=name)) for name in statuses)
+        hosts = (
+            Host(**entry(name).model_dump(), target=Target(name=name, destination=name), ports=("tcp/6443",))
+            for name in statuses
+        )
         fleet = Fleet(Inventory(uid="u", hosts=tuple(hosts)))
         rollout.Rollout(fleet, rollout.Goal(size="{}"), Reporter(print, print)).run(is_first=is_first)
 
@@ -114,6 +118,28 @@ def test_a_blocked_port_stops_the_rollout_before_any_host_starts(hosts, monkeypa
     with pytest.raises(HostError, match=r"a cannot reach b on tcp/2380, udp/8472\n(.*\n)*open b\n"):
         hosts.run(is_first=True, a=BLANK, b=BLANK, c=BLANK)
     assert hosts.asked_to("switch") == []
+
+
+@pytest.mark.parametrize(
+    ("failures", "is_blamed"),
+    [("aca", False), ("a", False), ("aa", True)],
+    ids=["service down", "service just started", "firewall"],
+)
+def test_a_firewall_is_blamed_only_for_a_port_whose_service_runs(hosts, monkeypatch, failures, is_blamed):
+    """`failures` has the name of a host for each of its attempts to reach the API server of `c` that fails."""
+    hosts.has_store, remaining, port = True, list(failures), ("c", "tcp", 6443)
+
+    def call(session, method, ports=(), **_):
+        if method == "blocked_ports" and port in ports and session.name in remaining:
+            remaining.remove(session.name)
+            return [port]
+        return hosts.call(session.name, method)
+
+    monkeypatch.setattr(Session, "call", call)
+    monkeypatch.setattr(rollout.Firewalls, "instructions", lambda *_: ())
+    with pytest.raises(HostError, match="a cannot reach c on tcp/6443") if is_blamed else nullcontext():
+        hosts.run(is_first=False, a=BLANK, b=RUNNING, c=RUNNING)
+    assert hosts.asked_to("switch") == ([] if is_blamed else ["a"])
 
 
 def test_several_holders_of_the_virtual_address_fail_the_rollout(hosts, monkeypatch):

@@ -38,3 +38,21 @@ if first == "waiting":
 @pytest.mark.parametrize(("since_restore", "expected"), [(0, ["waiting", "connected"]), (31, ["refused"])])
 def test_a_client_of_the_service_waits_only_after_a_restore(since_restore, expected):
     assert list(in_namespaces(sys.executable, "-c", SCRIPT, str(since_restore))) == expected
+
+
+OWN_PORTS = """
+import socket, subprocess
+from kube_ha.node.hosts import probes
+from kube_ha.node.kubernetes import startup_gate as gate
+
+subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+servers = {number: socket.create_server(("127.0.0.1", number)) for number in (2379, 6443)}
+for rules in ("", gate.CLOSED, gate.DELAYING, gate.OPEN):
+    gate.load_rules(rules)
+    print([number for number in servers if probes.is_blocked(("127.0.0.1", "tcp", number), "127.0.0.1")])
+"""
+
+
+def test_a_host_reports_its_api_port_as_down_while_the_gate_is_closed():
+    """Otherwise the port test of a new host would blame the user's firewall."""
+    assert list(in_namespaces(sys.executable, "-c", OWN_PORTS)) == ["[]", "[6443]", "[6443]", "[]"]
