@@ -46,7 +46,7 @@ class Project:
             target.parent.mkdir(parents=True, exist_ok=True)
             if source.is_dir():
                 # Include compiled bytecode, but not the temporary files that Python may be writing now.
-                shutil.copytree(source, target, ignore=shutil.ignore_patterns("*.pyc.*", "go"))
+                shutil.copytree(source, target, ignore=shutil.ignore_patterns("*.pyc.*"))
             else:
                 shutil.copy(source, target)
         (self.program / ".venv").symlink_to(REPOSITORY / ".venv")
