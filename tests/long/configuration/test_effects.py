@@ -231,11 +231,11 @@ def test_feature_gate_is_enabled(stack):
     assert kubelet(stack, NODE)["featureGates"] == kubelet(stack, WORKER)["featureGates"] == {GATE: True}
 
 
-def test_kubelets_have_their_fields_and_only_workers_reserve_resources(stack):
+def test_kubelets_have_their_fields_and_only_workers_reserve_cpu(stack):
     node, worker = kubelet(stack, NODE), kubelet(stack, WORKER)
     assert (node["maxPods"], worker["maxPods"], worker["cpuManagerPolicy"]) == (77, 55, "static")
     assert worker["clusterDomain"] == "corp.example"
-    assert (worker["kubeReserved"].keys(), node.get("kubeReserved")) == ({"cpu", "memory"}, None)
+    assert (worker["kubeReserved"].keys(), node["kubeReserved"].keys()) == ({"cpu", "memory"}, {"memory"})
     assert stack.kubectl("get", "node", WORKER, "--output=jsonpath={.status.allocatable.cpu}").endswith("m")
 
 
