@@ -199,5 +199,6 @@ def control_plane(
         parent=parent,
         protect=settings.deletion_protection,
         is_new=not saved,
+        parts=resources,
     )
     return component

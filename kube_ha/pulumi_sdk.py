@@ -9,6 +9,7 @@ TESTED: Final = ("3.231.0", "3.272.0")
 """Oldest and newest tested version of the SDK."""
 
 try:
+    from pulumi.resource import DependencyResource
     from pulumi.runtime.config import CONFIG, get_config_env
     from pulumi.runtime.invoke import invoke_async
     from pulumi.runtime.mocks import MockMonitor
@@ -24,6 +25,7 @@ except ImportError as error:
 
 __all__ = [
     "CONFIG",
+    "DependencyResource",
     "MockMonitor",
     "ResourceMonitorStub",
     "get_config_env",

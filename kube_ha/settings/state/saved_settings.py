@@ -4,12 +4,13 @@ The state is used because a preview can read it with any Pulumi backend.
 """
 
 import time
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any, Final, cast
 
 import pulumi
 from pulumi.runtime import invoke
 
+from kube_ha.pulumi_sdk import DependencyResource
 from kube_ha.settings import keys
 from kube_ha.settings.state.records import Saved
 
@@ -69,14 +70,18 @@ def save(
     parent: pulumi.Resource | None = None,
     protect: bool = True,
     is_new: bool = False,
+    parts: Sequence[pulumi.Resource] = (),
 ) -> None:
     """Save the settings in the stack's state, for comparison at the next update.
 
     They are saved only after the control plane is created, so that any setting can still change after a failed first
     update.
+
+    A destroy cannot delete what a protected resource depends on, so protecting the settings protects all `parts`.
     """
-    # A destroy deletes the Stash first. Protecting it keeps the saved settings if the rest of the destroy is refused.
-    opts = pulumi.ResourceOptions(depends_on=[control_plane], protect=protect or None)
+    # A dependency on a component leaves out the children of custom resources, and the components themselves.
+    dependencies = [part.urn.apply(DependencyResource) for part in parts]
+    opts = pulumi.ResourceOptions(depends_on=[control_plane, *dependencies], protect=protect or None)
     if parent is not None:
         # In kube-ha 0.2.0 and earlier, a component's Stash had no parent.
         opts.parent, opts.aliases = parent, None if is_new else [pulumi.Alias(parent=pulumi.ROOT_STACK_RESOURCE)]

@@ -34,3 +34,9 @@ def test_destroy_deletes_nothing_and_names_a_protected_resource(stack: Stack) ->
     assert {name: view.incarnation for name, view in stack.machines().items()} == before
     # Resources that a machine needs only at its next boot must also still exist.
     stack.pulumi("preview", "--expect-no-changes")
+
+
+@pytest.mark.parametrize(("option", "fails"), [("--continue-on-error", True), ("--exclude-protected", False)])
+def test_destroy_that_goes_past_protected_resources_deletes_nothing(stack: Stack, option: str, fails: bool) -> None:
+    stack.pulumi("destroy", "--yes", "--skip-preview", option, fails=fails)
+    stack.pulumi("preview", "--expect-no-changes")

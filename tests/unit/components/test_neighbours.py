@@ -140,3 +140,15 @@ def test_external_id_gets_a_warning_on_eks(caplog):
     role = {"roleArn": "arn:aws:iam::123456789012:role/deploy", "externalId": "x"}
     run(lambda: cluster("eks"), config={"aws:assumeRoles": [role]})
     assert "Define the role in an AWS profile" in caplog.text
+
+
+@pytest.mark.parametrize("platform", PLATFORMS)
+def test_destroy_can_delete_no_part_of_a_protected_cluster(platform):
+    """`pulumi destroy --exclude-protected` deletes everything that no protected resource depends on."""
+    args = {} if platform == "hosts" else FULL
+    requests = run(lambda: cluster(platform, **args))._monitor.requests
+    kept = {urn for urn, request in requests.items() if request.protect}
+    for urn, request in reversed(requests.items()):
+        if urn in kept:
+            kept |= {request.parent, request.provider.rpartition("::")[0], *request.dependencies}
+    assert [urn.rpartition("$")[2] for urn in requests if urn not in kept] == []
