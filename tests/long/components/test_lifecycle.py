@@ -30,8 +30,16 @@ def create(program, package):
     return [resource for resource in program.resources() if resource["type"].startswith(f"{package}:")]
 
 
+def cluster_parts(program):
+    return {resource["urn"] for resource in program.resources() if "::kube-ha:" in resource["urn"]}
+
+
 def destroy(program):
     assert "protected" in program.pulumi("destroy", "--yes", ok=False)
+    parts = cluster_parts(program)
+    program.pulumi("destroy", "--yes", "--skip-preview", "--exclude-protected")
+    assert parts
+    assert parts - cluster_parts(program) == set()
     program.pulumi("config", "set", "deletionProtection", "false")
     program.up()
     program.pulumi("destroy", "--yes", "--skip-preview")
