@@ -23,6 +23,8 @@ def no_bucket(stack: Stack) -> Iterator[None]:
         for name in MASTERS:
             cuts.enter_context(bucket.unreachable(stack, name))
         yield
+    # The agents need the bucket to clear the alarm of a full etcd. Until then, etcd accepts only deletions.
+    eventually(lambda: not stack.etcdctl(MASTERS[0], "alarm", "list").strip(), stack.problems, 120)
 
 
 @contextmanager
@@ -118,7 +120,7 @@ def silent_balancer(stack: Stack) -> Iterator[None]:
 
 
 FAULTS: Final = {
-    # These faults are undone last, because that needs the API. etcd may be full until the bucket is reachable again.
+    # These faults are undone last, because that needs the API.
     ("BadRequests",): failing_requests,
     ("ControllersDnsOrServicesDown",): no_dns,
     ("ClusterDegraded",): unavailable_api_service,
