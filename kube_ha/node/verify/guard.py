@@ -43,7 +43,12 @@ def run_checks(
         dns_domain=machine.kubernetes.dns_domain,
         patience_seconds=patience,
     )
-    return Verification(client, target, items=client.items).run()
+    verification = Verification(client, target, items=client.items)
+    results = verification.run()
+    # After a failure, a rollback or a repair must not wait.
+    if all(result.outcome is not Outcome.FAILED for result in results):
+        verification.await_disk()
+    return results
 
 
 def issue_token(kubectl: Kubectl) -> str:

@@ -10,6 +10,7 @@ from dataclasses import replace
 from itertools import count
 from typing import Any, Final
 
+from kube_ha.node.addons import local_storage
 from kube_ha.node.addons.storage_class import default_class_names
 from kube_ha.node.kubernetes.api import nodes
 from kube_ha.node.kubernetes.api.client import Client
@@ -26,6 +27,8 @@ KINDS: Final = "deployments,pods,services,networkpolicies,persistentvolumeclaims
 WATCH: Final = "--timeout=4s"
 ON_NODE: Final = (Check.LOGS, Check.EXEC, *tasks.CHECKS)
 """The checks that need the test pods of a Node."""
+DISK_SECONDS: Final = 60.0
+"""Time that a cloud gets to detach and delete the test volume."""
 
 
 class Verification:
@@ -51,7 +54,7 @@ class Verification:
         self._scope = f"--namespace={self.namespace}"
         self._pending: list[Mapping[str, Any]] = []
         self._create_error = ""
-        self._keeps_volumes = False
+        self._keeps_volumes = self._has_disk = False
         self._reconnected_at = 0.0
 
     def run(self) -> list[Result]:
@@ -155,6 +158,7 @@ class Verification:
         default = max(defaults, key=lambda item: item["metadata"]["creationTimestamp"])
         self._keeps_volumes = default.get("reclaimPolicy") == "Retain"
         is_manual = default["provisioner"] == "kubernetes.io/no-provisioner"
+        self._has_disk = not is_manual and default["provisioner"] != local_storage.PROVISIONER
         return "the default StorageClass does not create volumes" if is_manual else ""
 
     def _create(self) -> None:
@@ -307,6 +311,17 @@ class Verification:
         query = f'{{.items[?(@.spec.claimRef.namespace=="{self.namespace}")].metadata.name}}'
         names = self._kubectl("get", "persistentvolumes", f"--output=jsonpath={query}").split()
         return [f"persistentvolume/{name}" for name in names]
+
+    def await_disk(self) -> list[str]:
+        """Wait until the test volume is gone, unless it is a folder on a node. Return it if it still exists.
+
+        Only the running cluster can delete a cloud's disk. After a destroy, the disk would remain and cost money.
+        """
+        patience, remaining = Patience(DISK_SECONDS), []
+        with suppress(ApiError):
+            while self._has_disk and (remaining := self._volume_names()) and patience.wait():
+                pass
+        return remaining
 
     def await_deletion(self) -> list[str]:
         """Wait until the namespace and its volume are gone. Return the objects that still exist."""

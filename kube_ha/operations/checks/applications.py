@@ -36,7 +36,7 @@ def run_checks(
     waits: bool = True,
     on_result: Callable[[Report], None] = lambda _: None,
 ) -> Report:
-    """Run the checks and call `on_result`. If `waits` is set, then wait until the test's objects are gone.
+    """Run the checks and call `on_result`. Then wait until the test's disk is gone, or with `waits` all its objects.
 
     Raises `RefusedError`.
     """
@@ -53,7 +53,7 @@ def run_checks(
     tested = [r.node for r in results if r.check is Check.PODS and r.outcome is not Outcome.NOT_APPLICABLE]
     passed = all(result.outcome is not Outcome.FAILED for result in results)
     on_result(report := Report(passed, seconds, verification.node_count, tested, results, []))
-    return replace(report, left_behind=verification.await_deletion()) if waits else report
+    return replace(report, left_behind=verification.await_deletion() if waits else verification.await_disk())
 
 
 def describe_left_behind(names: Sequence[str]) -> str:
@@ -85,4 +85,4 @@ def require_working(cluster: Cluster) -> str:
         report = run_checks(kubectl, target, lambda _: None, waits=False)
     if not report.passed:
         raise RefusedError("\n".join([f"the cluster runs, but {conclusion(report)}", *failure_lines(report.results)]))
-    return conclusion(report)
+    return "; ".join([conclusion(report), *([describe_left_behind(report.left_behind)] if report.left_behind else [])])

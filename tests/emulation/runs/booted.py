@@ -16,6 +16,7 @@ from kube_ha.cli.acceptance.aws_checks import SelfManagedAwsChecks
 from kube_ha.cli.acceptance.cluster import Cluster, is_ready
 from kube_ha.cli.acceptance.engine import RecordingEngine
 from kube_ha.cli.acceptance.steps import CheckError, Step, check_step
+from kube_ha.cli.clouds.aws.restored_volumes import tags_of
 from kube_ha.cli.stack import worker as workers
 from kube_ha.node.kubernetes.api import nodes
 from kube_ha.operations.base.refused import RefusedError
@@ -239,5 +240,5 @@ class BootedChecks(SelfManagedAwsChecks):
 def leftover_ids(aws: Aws) -> Iterator[str]:
     for reservation in aws("ec2", "describe_instances")["Reservations"]:
         yield from (entry["InstanceId"] for entry in reservation["Instances"] if entry["State"]["Name"] != "terminated")
-    yield from (entry["VolumeId"] for entry in aws("ec2", "describe_volumes")["Volumes"])
+    yield from (f"{entry['VolumeId']} {tags_of(entry)}" for entry in aws("ec2", "describe_volumes")["Volumes"])
     yield from (entry["NetworkInterfaceId"] for entry in aws("ec2", "describe_network_interfaces")["NetworkInterfaces"])

@@ -15,6 +15,7 @@ from kube_ha.cli.acceptance.cluster import Cluster
 from kube_ha.cli.acceptance.engine import VARIABLES
 from kube_ha.cli.acceptance.steps import CheckError, Step, check_step
 from kube_ha.cli.acceptance.traffic import traffic
+from kube_ha.cli.clouds.aws.restored_volumes import claim_of
 from kube_ha.node.base.cloud import Stage
 from kube_ha.node.boot.cloud_init import AGENT_UNIT
 from kube_ha.node.clouds.aws_groups import to_group
@@ -86,6 +87,9 @@ class Operator:
             for machine in () if group.is_workers else (self.region.machines[entry.id] for entry in staying):
                 log = machine.run("journalctl", f"--unit={AGENT_UNIT}", "--output=cat")
                 require(" ready, ready: " in log, f"`pulumi up` succeeded before {machine} was ready:\n{log[-2000:]}")
+        claims = map(claim_of, self.region.aws("ec2", "describe_volumes")["Volumes"])
+        disks = [claim for claim in claims if claim.startswith("kube-ha-verify-")]
+        require(not disks, f"`pulumi up` left the disks of its checks, which a destroy would not delete: {disks}")
 
     def instances(self, *, workers: bool = False) -> frozenset[str]:
         machines = list(self.region.machines.values())
