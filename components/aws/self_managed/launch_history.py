@@ -34,9 +34,11 @@ class LaunchHistory:
     @classmethod
     def read(cls, deployed: Deployed, cluster: str, component: str, name: str) -> Self:
         """Return the history of the group whose component has the type `component` and the name `name`."""
-        template = deployed.outputs(TEMPLATE, name)
-        current = {key: template[key] for key in PINNED if template.get(key)}
-        inherited = deployed.outputs(component, name).get(INHERITED, current)
+        template, outputs = deployed.outputs(TEMPLATE, name), deployed.outputs(component, name)
+        # An interrupted creation can leave a template that has never worked, and a component without outputs.
+        is_unfinished = not outputs and cluster in deployed.of_type(ROLLOUT)
+        current = {} if is_unfinished else {key: template[key] for key in PINNED if template.get(key)}
+        inherited = outputs.get(INHERITED, current)
         return cls(template, inherited, deployed.outputs(ROLLOUT, cluster).get(WORKING, {}).get(name, {}))
 
     def choose(self, key: str, value: pulumi.Input[str], *, is_chosen: bool) -> tuple[pulumi.Input[str], list[str]]:
