@@ -15,6 +15,7 @@ from kube_ha.node.base.step import Context
 from kube_ha.node.kubernetes.api.errors import ApiError
 from kube_ha.node.kubernetes.api.kubectl import KUBECONFIG, Kubectl, KubectlError, local_kubectl
 from kube_ha.node.kubernetes.api_server import not_ready
+from kube_ha.node.verify import memory
 from kube_ha.node.verify.objects import LABEL
 from kube_ha.node.verify.results import Check, Outcome, Result, failed, passed_checks
 from kube_ha.node.verify.run import Verification
@@ -93,12 +94,15 @@ class Guard:
         """Run the checks again. Describe those that passed before and fail now, or return None."""
         expected = self.passed - skipped_checks(context)
         results = [review_token(context, self.token)] if self.token and Check.OLD_TOKENS in expected else []
-        if self.has_pods and expected - {Check.OLD_TOKENS}:
+        if self.has_pods and expected - {Check.OLD_TOKENS, Check.MEMORY}:
             try:
                 results += run_checks(context, self.node, set(Check) - expected, patience, self.excluded)
             except ApiError as error:
                 return f"the API server no longer answers the requests of the application checks: {error}"
-        return describe(r for r in results if r.is_regression and r.node in (self.node, ""))
+        failures = [r for r in results if r.is_regression and r.node in (self.node, "")]
+        if Check.MEMORY in expected and not failures:
+            failures = [r for r in memory.after_change(local_kubectl(context, 10), self.node) if r.is_regression]
+        return describe(failures)
 
 
 def before(context: Context, node: str, excluded: Collection[str] = (), also_skipped: Collection[str] = ()) -> Guard:
@@ -106,8 +110,11 @@ def before(context: Context, node: str, excluded: Collection[str] = (), also_ski
     is_set_up = (context.paths.root / KUBECONFIG).is_file()
     if not is_set_up or not_ready(context.machine.address, context.paths.authority) is not None:
         return Guard(node, frozenset())
-    token = issue_token(local_kubectl(context, 10)) if node == context.machine.name else ""
+    is_own = node == context.machine.name
+    token = issue_token(local_kubectl(context, 10)) if is_own else ""
     results = [review_token(context, token)] if token else []
+    if is_own and Check.MEMORY not in also_skipped:
+        results += memory.before_change(local_kubectl(context, 10), node)
     with suppress(ApiError):
         results += run_checks(context, node, skipped_checks(context, also_skipped), BEFORE_SECONDS, excluded)
     passed = passed_checks(results, node)

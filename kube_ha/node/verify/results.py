@@ -22,6 +22,8 @@ class Check(StrEnum):
     VOLUME = "volume"
     OLD_TOKENS = "old-tokens"
     """Tokens from before a change are still valid. Only the guard of a change runs this check."""
+    MEMORY = "memory"
+    """A control plane node is not about to evict pods. Only the guard of a change runs this check."""
 
 
 class Outcome(StrEnum):
@@ -116,6 +118,10 @@ ADVICE: Final[Mapping[Check, Advice]] = {
     Check.OLD_TOKENS: Advice(
         "the API server no longer accepts the issuer, the audience or the key of the tokens that running pods have",
         "Check the API server's flags for service accounts",
+    ),
+    Check.MEMORY: Advice(
+        "a component needs more memory than before, more memory is reserved, or the machine is smaller",
+        "Run `kubectl top pods --all-namespaces`, then change the setting or use larger machines",
     ),
 }
 

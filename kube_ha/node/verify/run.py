@@ -16,7 +16,7 @@ from kube_ha.node.kubernetes.api import nodes
 from kube_ha.node.kubernetes.api.client import Client
 from kube_ha.node.kubernetes.api.errors import ApiError
 from kube_ha.node.kubernetes.containerd import SANDBOX_IMAGE
-from kube_ha.node.verify import objects, probe, probe_image, probe_pod, results, starting, tasks
+from kube_ha.node.verify import objects, probe, probe_image, probe_pod, starting, tasks
 from kube_ha.node.verify.patience import Patience, reconnection_deadline
 from kube_ha.node.verify.results import Check, Outcome, Result
 from kube_ha.node.verify.starting import Obstacle, Snapshot
@@ -246,7 +246,14 @@ class Verification:
             except ApiError as exception:
                 error = starting.quote(str(exception))
             if Check.LOGS in self._target.skipped or self.is_deleted or not patience.wait():
-                return results.failed(Check.LOGS, site.node, f"a pod's log cannot be read: {error}")
+                obstacle = self._disruption(site) or Obstacle(f"a pod's log cannot be read: {error}")
+                return obstacle.result(Check.LOGS, site.node)
+
+    def _disruption(self, site: Site) -> Obstacle | None:
+        """Tell an evicted pod from a kubelet that cannot be reached."""
+        with suppress(ApiError):
+            return Snapshot(self._items(KINDS, self._scope)).disruption(site.client)
+        return None
 
     def _run_tasks(self, site: Site, planned: Sequence[Task]) -> dict[Task, str] | Obstacle:
         """Return each task's error, or why no command runs in the pod. Rules and names take a moment to appear."""
@@ -260,7 +267,7 @@ class Verification:
                 if starting.DENIED.search(str(error)):
                     return starting.refusal(str(error))
                 if Check.EXEC in self._target.skipped or self.is_deleted or not patience.wait():
-                    return Obstacle(f"`kubectl exec` fails: {starting.quote(str(error))}")
+                    return self._disruption(site) or Obstacle(f"`kubectl exec` fails: {starting.quote(str(error))}")
                 continue
             pending = [task for task in pending if not tasks.is_settled(task, errors[task], self._target)]
             late = [task for task in pending if tasks.awaits_a_watch(task, errors[task])]

@@ -90,6 +90,13 @@ class Snapshot:
             return Obstacle("no scheduler has looked at a new pod", results.NO_SCHEDULER)
         return _container_obstacle(pod, image)
 
+    def disruption(self, name: str) -> Obstacle | None:
+        """Return why Kubernetes has stopped the pod `name`, or None."""
+        pod = self.find("Pod", name)
+        if pod and (condition := conditions(pod, "True").get("DisruptionTarget")):
+            return Obstacle(f"a test pod was evicted: {quote(condition.get('message', ''))}", results.NO_ROOM)
+        return None
+
     def last_warning(self, app: str) -> str:
         """Return the newest warning about the pod or the claim of a Deployment, if the snapshot includes Events."""
         events = [
