@@ -1,5 +1,6 @@
 """Each check fails when its subject is broken, and a setting that breaks applications is rolled back."""
 
+import json
 import os
 import signal
 
@@ -120,6 +121,24 @@ def test_a_setting_that_breaks_applications_is_rolled_back(stack, settings, caus
     finally:
         file.write_text(before)
     assert not outcomes(stack)["failed"]
+
+
+def test_a_setting_that_leaves_too_little_memory_is_rolled_back(stack):
+    def kubelet(path):
+        return json.loads(stack.kubectl("get", f"--raw=/api/v1/nodes/{NODE}/proxy/{path}"))
+
+    (pods,) = (entry for entry in kubelet("stats/summary")["node"]["systemContainers"] if entry["name"] == "pods")
+    reserved = kubelet("configz")["kubeletconfig"]["kubeReserved"]
+    mib = int(reserved["memory"].removesuffix("Mi")) + (pods["memory"]["availableBytes"] >> 20) - 130
+    # The low threshold lets the test pods run, so that only the check `memory` can stop the change.
+    settings = {"kubeReserved": {"memory": f"{mib}Mi"}, "evictionHard": {"memory.available": "10Mi"}}
+    try:
+        assert f"check `memory` failed on {NODE}" in " ".join(
+            update(stack, fails=True, kubelet=settings).output.split()
+        )
+    finally:
+        edit(stack, kubelet=None)
+    assert kubelet("configz")["kubeletconfig"]["kubeReserved"] == reserved
 
 
 def test_tokens_stay_valid_with_another_audience(stack):
