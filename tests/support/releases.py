@@ -1,5 +1,6 @@
 """Put an earlier release into a clone, and later the working tree, as `git checkout` would."""
 
+import itertools
 import json
 import shutil
 import subprocess
@@ -23,6 +24,7 @@ PREVIOUS = COMMITS["0.3.0"]
 KEPT = (".state", ".venv", "stacks")
 BUILD_SECONDS = 3000
 """Timeout for a release's first `up`, which may build its programs from source."""
+CLONE_NUMBERS = itertools.count(1)
 
 
 @contextmanager
@@ -44,8 +46,8 @@ def own_cache():
 
 @contextmanager
 def running(clone, declaration, commit):
-    """Yield a local stack that a release has created, in a clone next to `clone`."""
-    own = clone.with_name(commit)
+    """Yield a local stack that a release has created, in a new clone next to `clone`."""
+    own = clone.with_name(f"{commit}-{next(CLONE_NUMBERS)}")
     clones.make(own)
     clones.declare(own, declaration)
     stack = Stack(declaration, own)
