@@ -16,6 +16,7 @@ import urllib.request
 import zipfile
 import zlib
 from collections.abc import Callable, Mapping
+from functools import cache
 from http import HTTPStatus
 from http.client import HTTPException
 from pathlib import Path
@@ -43,6 +44,7 @@ USER_AGENT: Final = "kube-ha"
 """User-Agent header of all requests. Some content delivery networks refuse Python's default value."""
 RETRIED: Final = (HTTPStatus.REQUEST_TIMEOUT, HTTPStatus.TOO_MANY_REQUESTS)
 """HTTP 4xx statuses after which a download is retried. All 5xx statuses are also retried."""
+_LOADING_CERTIFICATES: Final = threading.Lock()
 
 
 class UnreachableError(InstallMethodError):
@@ -134,10 +136,7 @@ class Fetcher:
             add = request.add_unredirected_header if name == "Authorization" else request.add_header
             add(name, value)
         try:
-            # A new opener reads the current proxy variables.
-            response: IO[bytes] = urllib.request.build_opener(_RecordedRedirects(route)).open(
-                request, timeout=READ_SECONDS
-            )
+            response: IO[bytes] = _new_opener(_RecordedRedirects(route)).open(request, timeout=READ_SECONDS)
         except urllib.error.HTTPError as error:
             raise RefusedError(error) from error
         return response
@@ -256,11 +255,26 @@ class _NoRedirects(urllib.request.HTTPRedirectHandler):
         return None
 
 
+def _new_opener(redirects: urllib.request.HTTPRedirectHandler) -> urllib.request.OpenerDirector:
+    """Return an opener that follows the current proxy and certificate variables."""
+    with _LOADING_CERTIFICATES:
+        context = _tls_context(ssl.get_default_verify_paths())
+    return urllib.request.build_opener(redirects, urllib.request.HTTPSHandler(context=context))
+
+
+@cache
+def _tls_context(_trusted: ssl.DefaultVerifyPaths) -> ssl.SSLContext:
+    """Return one context for each set of trusted certificates, because loading them is slow."""
+    context = ssl.create_default_context()
+    context.set_alpn_protocols(["http/1.1"])  # as in urllib's own context
+    return context
+
+
 def probe(origin: str, seconds: float) -> str:
     """Send one request to a host. Return the connection error, or an empty string if the host responded."""
     request = urllib.request.Request(origin, headers={"User-Agent": USER_AGENT}, method="HEAD")  # noqa: S310 - as above
     try:
-        urllib.request.build_opener(_NoRedirects).open(request, timeout=seconds).close()
+        _new_opener(_NoRedirects()).open(request, timeout=seconds).close()
     except urllib.error.HTTPError as error:
         error.close()
     except (OSError, HTTPException) as error:

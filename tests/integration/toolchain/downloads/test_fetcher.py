@@ -3,6 +3,7 @@
 import hashlib
 import ssl
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -117,3 +118,11 @@ def test_an_untrusted_certificate_is_reported_with_its_fix(proxy, monkeypatch):
     monkeypatch.delenv("SSL_CERT_FILE")
     with pytest.raises(InstallMethodError, match="set SSL_CERT_FILE"):
         Fetcher().read(URL)
+
+
+def test_parallel_downloads_load_the_trusted_certificates_once(proxy, monkeypatch):
+    loads, load = [], ssl.SSLContext.load_default_certs
+    monkeypatch.setattr(ssl.SSLContext, "load_default_certs", lambda *arguments: loads.append(load(*arguments)))
+    with ThreadPoolExecutor(4) as pool:
+        assert list(pool.map(lambda _: Fetcher().read(URL), range(4))) == [CONTENT] * 4
+    assert len(loads) == 1
