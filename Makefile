@@ -81,7 +81,7 @@ test-unit: $(DEVELOP) ## the unit tests alone
 test-integration: $(DEVELOP) ## the real engine, etcd and API servers, and emulated clouds
 	@$(INSTALL) $(if $(ROOT),,pulumi kubectl)
 	@$(if $(ROOT),$(INSTALL) $(TEST_TOOLS) && $(PY) -m kube_ha.cli.toolchain ready local)
-	@$(WITH) $(PYTEST) --numprocesses auto --dist loadfile tests/integration
+	@$(WITH) $(PYTEST) --numprocesses auto --dist loadfile --no-loadscope-reorder tests/integration
 
 test-e2e: $(DEVELOP) ## faults and changes on a local production stack and on three test servers (root)
 	@$(PY) -m kube_ha.cli.toolchain ready local

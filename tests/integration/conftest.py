@@ -1,0 +1,29 @@
+"""The order in which the workers take the files of this tier."""
+
+from collections import Counter
+from pathlib import Path
+
+import pytest
+
+SLOWEST = [
+    Path(__file__).parent / name
+    for name in (
+        "program/test_installed.py",
+        "components/aws/test_waiting.py",
+        "team/test_team.py",
+        "official/test_changes.py",
+        "official/test_previews.py",
+        "components/azure/test_strict_run.py",
+        "emulation/test_managed_lifecycle.py",
+        "policy/test_running_stack.py",
+    )
+]
+"""Files with few tests that take a minute or so. If they started last, one worker would run them while others idle."""
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_collection_modifyitems(config, items):
+    """Start with the slowest files. Order the others as pytest-xdist would: those with the most tests come first."""
+    if hasattr(config, "workerinput"):
+        counts = Counter(item.path for item in items)
+        items.sort(key=lambda item: (item.path not in SLOWEST, -counts[item.path], item.path))
