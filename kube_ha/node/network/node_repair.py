@@ -19,6 +19,7 @@ from pathlib import Path
 from typing import Final
 
 from kube_ha.node.base.files import write
+from kube_ha.node.network import policy_controller
 from kube_ha.node.network.netlink import ACK, DUMP, NETFILTER, ROUTE, attribute, attributes, request
 
 Log = Callable[[str], None]
@@ -315,6 +316,9 @@ class Node:
             is_flushed = self._table.keep(script)
             for add_on in self._add_ons:
                 add_on.keep(is_flushed=is_flushed)
+            for container_id in policy_controller.stopped_containers(self._root):
+                if kill_container(container_id, self._root):
+                    self._log("restarted netpol, because it had stopped enforcing NetworkPolicies")
 
     def _keep_pod_network(self) -> None:
         for path in CNI_FILES:

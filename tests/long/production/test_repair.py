@@ -16,6 +16,28 @@ pytestmark = pytest.mark.timeout(900)
 
 TABLES = ("table ip kube-ha", "table ip kube-proxy", "table inet kube-network-policies")
 RENEWAL = "clusterrolebinding/kubeadm:node-autoapprove-certificate-rotation"
+OCCUPY_QUEUE = """
+import glob, os, signal, socket, struct, time
+from pathlib import Path
+
+def text(name):
+    try:
+        return Path(name).read_text()
+    except OSError:
+        return ""
+
+for name in glob.glob("/proc/[0-9]*/comm"):
+    if text(name) == "netpol\\n":
+        os.kill(int(name.split("/")[2]), signal.SIGKILL)
+# NFQNL_CFG_CMD_BIND for the queue 100. See linux/netfilter/nfnetlink_queue.h.
+bind = struct.pack("=IHHII", 28, 0x302, 5, 0, 0) + struct.pack("!BBH", 0, 0, 100) + struct.pack("=HHB3x", 8, 1, 1)
+kernel = socket.socket(socket.AF_NETLINK, socket.SOCK_DGRAM, 12)
+while kernel.send(bind) and struct.unpack_from("=i", kernel.recv(4096), 16)[0]:
+    time.sleep(0.01)
+while not any("could not open nfqueue" in text(name) for name in glob.glob("/var/log/pods/*network-policies*/*/*")):
+    time.sleep(0.2)
+"""
+"""Restart kube-network-policies, and hold its queue until the new process has failed to open it."""
 
 
 @contextmanager
@@ -52,6 +74,18 @@ def test_worker_restores_its_network(stack: Stack) -> None:
 def test_control_plane_node_restores_its_network(stack: Stack) -> None:
     with damaged(stack, "master-1"):
         assert "restored the nftables table ip kube-ha" in stack.console("master-1")
+
+
+def test_policy_controller_that_failed_to_start_is_restarted(stack: Stack) -> None:
+    """A packet at the wrong moment has the same effect as the occupied queue, but cannot be timed."""
+
+    def queues() -> list[str]:
+        return stack.injector.run("master-2", "cat", "/proc/net/netfilter/nfnetlink_queue").split()[:1]
+
+    eventually(lambda: queues() == ["100"], queues, READY_SECONDS)
+    stack.injector.run("master-2", "python3", "-c", OCCUPY_QUEUE, timeout=READY_SECONDS)
+    eventually(lambda: queues() == ["100"], queues, READY_SECONDS)
+    assert "stopped enforcing NetworkPolicies" in stack.console("master-2")
 
 
 def test_binding_for_certificate_renewals_comes_back(stack: Stack) -> None:

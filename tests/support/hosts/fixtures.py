@@ -33,12 +33,14 @@ def cluster(site, tmp_path_factory):
 
 
 @pytest.fixture(autouse=True)
-def logs_on_failure(site, request):
+def logs_on_failure(site, request, tmp_path):
+    """Print the end of each server's journal, and save the logs of its pods in the test's folder."""
     failures = request.session.testsfailed
     yield
     for server in site.servers.values() if request.session.testsfailed > failures else ():
         with suppress(Exception):
             print(f"--- {server.name}\n{server.shell('journalctl -u kube-ha-* -o short --no-pager -n 60')}")
+            (tmp_path / f"pods-{server.name}.log").write_text(server.shell("tail -n 100 /var/log/pods/*/*/*.log"))
 
 
 def leave_out_add_ons(cluster):
