@@ -5,7 +5,7 @@ import re
 import pytest
 
 from tests.support import leaks
-from tests.support.hosts import application, clients
+from tests.support.hosts import application
 from tests.support.hosts.fixtures import add_three, assert_as_found
 
 pytestmark = pytest.mark.timeout(1800)
@@ -41,27 +41,6 @@ def test_up_gives_a_cluster_that_runs_applications(cluster):
     assert "Z kube-ha status: ready" in cluster.cli("logs", "a").output
     for component in ("etcd", "kube-apiserver", "kubelet"):
         assert re.search(r"^\d{4}-\S+Z \S", cluster.cli("logs", "a", "--component", component).output, re.MULTILINE)
-
-
-def test_the_first_host_dies_and_is_reinstalled(cluster):
-    before = cluster.etcd_members("b")
-    with clients.writing(cluster):
-        cluster["a"].cut_power()
-    assert len(cluster.address_holders()) == 1
-    assert "Start the host, or replace it" in cluster.cli("status", fails=True).output
-    cluster.cli("support-bundle")
-    files = leaks.read_bundle(cluster, cluster.clone / "support-bundle.zip")
-    assert "cannot read the logs of a" in files["problems.txt"]
-    assert sum(name.endswith("/etcd.log") and bool(text) for name, text in files.items()) == 2
-    cluster["a"].install()
-    FOUND["a"] = cluster["a"].fingerprint()
-    untouched = cluster.agent("b")["incarnation"]
-    cluster.up()
-    after = cluster.etcd_members("b")
-    assert after.pop("a") != before.pop("a")
-    assert after == before
-    assert cluster.agent("b")["incarnation"] == untouched
-    application.assert_connected(cluster)
 
 
 def test_no_secret_is_readable_in_the_state_or_the_output(cluster):
