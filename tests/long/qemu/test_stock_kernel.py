@@ -18,6 +18,7 @@ pytestmark = pytest.mark.timeout(5400)
 STACK = "STACK=local-development"
 SUDO = f"sudo make XDG_CACHE_HOME={cache.root().parent} {STACK}"
 WORKER = "worker-general-1"
+ENDED = "{.status.containerStatuses[0].state.terminated.reason}"
 SETTINGS = "sysctl kernel.keys kernel.panic kernel.panic_on_oops kernel.core_pattern kernel.pid_max vm fs.inotify"
 
 CLIENT = """\
@@ -42,7 +43,7 @@ def guest(tmp_path_factory):
 
 def kubectl(guest, *words):
     """Run kubectl as the README says: without sudo."""
-    setup = 'eval "$(make -s env)"; export KUBECONFIG=.state/kubeconfig-local-development'
+    setup = 'eval "$(make -s env 2>/dev/null)"; export KUBECONFIG=.state/kubeconfig-local-development'
     return guest.as_user(f"{setup}\nkubectl {shlex.join(words)}").output
 
 
@@ -82,8 +83,9 @@ def test_cluster_runs_pods_and_down_restores_the_host(guest):
     kubectl(guest, "expose", "pod/web", "--port=80", "--target-port=8080")
     address = kubectl(guest, "get", "service/web", "--output=jsonpath={.spec.clusterIP}")
     run_pod(guest, "client", pods.python_spec("-c", CLIENT, f"http://{address}/"))
-    kubectl(guest, "wait", "--for=jsonpath={.status.phase}=Succeeded", "pod/client", "--timeout=1200s")
+    kubectl(guest, "wait", f"--for=jsonpath={ENDED}", "pod/client", "--timeout=1200s")
     assert kubectl(guest, "logs", "client").split()[-4:] == ["status", "200", "limit", str(128 << 20)]
+    assert kubectl(guest, "get", "pod/client", f"--output=jsonpath={ENDED}") == "Completed"
 
     assert guest.as_root("sysctl -n kernel.panic").output == "10\n", "the kubelet no longer changes the host"
     guest.as_user(f"{SUDO} down")
