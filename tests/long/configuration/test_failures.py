@@ -12,6 +12,24 @@ pytestmark = pytest.mark.timeout(1800)
 
 WORKING = {"max-requests-inflight": 800}
 MANIFEST = "/etc/kubernetes/manifests/kube-apiserver.yaml"
+PAUSE_NEW_API_SERVER = f"""
+import os, signal, time
+from pathlib import Path
+
+def is_new(pid):
+    try:
+        words = Path("/proc", pid, "cmdline").read_bytes().split(bytes(1))
+    except OSError:
+        return False
+    return b"--goaway-chance=0.002" in words
+
+while not (pid := next(filter(is_new, filter(str.isdigit, os.listdir("/proc"))), None)):
+    time.sleep(0.02)
+os.kill(int(pid), signal.SIGSTOP)
+time.sleep({NODE_SILENT_SECONDS + 10})
+os.kill(int(pid), signal.SIGCONT)
+"""
+"""Pause the API server as soon as it exists. A later pause can outlast its time limit for etcd, and then it exits."""
 
 
 @pytest.fixture(scope="module")
@@ -103,25 +121,11 @@ def test_a_node_stays_ready_while_its_api_server_starts_slowly(stack):
         query = '{.items[*].status.conditions[?(@.type=="Ready")].lastTransitionTime}'
         return stack.kubectl("get", "nodes", f"--output=jsonpath={query}")
 
-    def freeze_new_api_server():
-        for node in names:
-            pid, words = processes(stack, node).get("kube-apiserver", ("", []))
-            if "--goaway-chance=0.002" in words:
-                stack.injector.run(
-                    node,
-                    "sh",
-                    "-c",
-                    f"kill -STOP {pid}; sleep {NODE_SILENT_SECONDS + 10}; kill -CONT {pid}",
-                    timeout=60,
-                )
-                return True
-        return False
-
     stack.wait_for_redundancy()
-    names, before = nodes(stack), ready_since()
+    before = ready_since()
     edit(stack, apiServer={"extraArgs": {**WORKING, "goaway-chance": 0.002}})
     process = stack.start(*up_command(stack))
-    eventually(freeze_new_api_server, stack.problems, 300)
+    stack.injector.run("master-1", "python3", "-c", PAUSE_NEW_API_SERVER, timeout=UP_SECONDS)
     output, _ = process.communicate(timeout=UP_SECONDS)
     assert process.returncode == 0, output
     assert ready_since() == before
