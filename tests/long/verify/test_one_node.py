@@ -79,6 +79,11 @@ def test_a_taint_and_an_admission_policy_are_not_applicable(stack):
     finally:
         stack.kubectl("delete", "validatingadmissionpolicybinding,validatingadmissionpolicy", "no-pods")
     assert not found["passed"] | found["failed"] | found["not run"]
+    # While the warning lasts, the agent runs the checks every five minutes. Later tests would see its objects.
+    update(stack, kubelet=None)
+    eventually(
+        lambda: "changes are not tested" not in str(read_json(stack, "status")), lambda: read_json(stack, "status"), 90
+    )
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
