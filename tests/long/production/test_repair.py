@@ -62,13 +62,39 @@ def damaged(stack: Stack, name: str) -> Iterator[None]:
         stack.kubectl("delete", "pod", "repaired", "--grace-period=0", "--force")
 
 
-def test_worker_restores_its_network(stack: Stack) -> None:
+def assert_policy_controller_returns(stack: Stack, name: str) -> None:
+    """Stop a node's policy controller, and check that a new one opens the queue.
+
+    A packet at the wrong moment has the same effect as the occupied queue, but cannot be timed.
+    """
+
+    def queues() -> list[str]:
+        return stack.injector.run(name, "cat", "/proc/net/netfilter/nfnetlink_queue").split()[:1]
+
+    eventually(lambda: queues() == ["100"], queues, READY_SECONDS)
+    stack.injector.run(name, "python3", "-c", OCCUPY_QUEUE, timeout=READY_SECONDS)
+    eventually(lambda: queues() == ["100"], queues, READY_SECONDS)
+
+
+def repair_log(stack: Stack, name: str) -> str:
+    return stack.injector.run(name, "journalctl", f"--unit={repairing.UNIT}", "--no-pager")
+
+
+@pytest.fixture
+def new_worker(stack: Stack) -> Iterator[str]:
     with worker.joined(stack, worker.printed_user_data(stack)) as name:
         worker.await_ready(stack, name)
-        with damaged(stack, name):
-            log = stack.injector.run(name, "journalctl", f"--unit={repairing.UNIT}", "--no-pager")
-            assert "restarted kube-proxy" in log
-        stack.kubectl("delete", "node", name)
+        yield name
+
+
+def test_worker_restores_its_network(stack: Stack, new_worker: str) -> None:
+    with damaged(stack, new_worker):
+        assert "restarted kube-proxy" in repair_log(stack, new_worker)
+
+
+def test_worker_restarts_a_policy_controller_that_failed_to_start(stack: Stack, new_worker: str) -> None:
+    assert_policy_controller_returns(stack, new_worker)
+    assert "stopped enforcing NetworkPolicies" in repair_log(stack, new_worker)
 
 
 def test_control_plane_node_restores_its_network(stack: Stack) -> None:
@@ -76,15 +102,8 @@ def test_control_plane_node_restores_its_network(stack: Stack) -> None:
         assert "restored the nftables table ip kube-ha" in stack.console("master-1")
 
 
-def test_policy_controller_that_failed_to_start_is_restarted(stack: Stack) -> None:
-    """A packet at the wrong moment has the same effect as the occupied queue, but cannot be timed."""
-
-    def queues() -> list[str]:
-        return stack.injector.run("master-2", "cat", "/proc/net/netfilter/nfnetlink_queue").split()[:1]
-
-    eventually(lambda: queues() == ["100"], queues, READY_SECONDS)
-    stack.injector.run("master-2", "python3", "-c", OCCUPY_QUEUE, timeout=READY_SECONDS)
-    eventually(lambda: queues() == ["100"], queues, READY_SECONDS)
+def test_control_plane_node_restarts_a_policy_controller_that_failed_to_start(stack: Stack) -> None:
+    assert_policy_controller_returns(stack, "master-2")
     assert "stopped enforcing NetworkPolicies" in stack.console("master-2")
 
 
