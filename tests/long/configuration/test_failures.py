@@ -12,23 +12,10 @@ pytestmark = pytest.mark.timeout(1800)
 
 WORKING = {"max-requests-inflight": 800}
 MANIFEST = "/etc/kubernetes/manifests/kube-apiserver.yaml"
-PAUSE_NEW_API_SERVER = f"""
-import os, signal, time
-from pathlib import Path
-
-def is_new(pid):
-    try:
-        words = Path("/proc", pid, "cmdline").read_bytes().split(bytes(1))
-    except OSError:
-        return False
-    return b"--goaway-chance=0.002" in words
-
-while not (pid := next(filter(is_new, filter(str.isdigit, os.listdir("/proc"))), None)):
-    time.sleep(0.02)
-os.kill(int(pid), signal.SIGSTOP)
-time.sleep({NODE_SILENT_SECONDS + 10})
-os.kill(int(pid), signal.SIGCONT)
-"""
+PAUSE_NEW_API_SERVER = (
+    "until pkill -STOP --full '^[^ ]*kube-apiserver .*--goaway-chance=0.002'; do sleep 0.02; done;"
+    f" sleep {NODE_SILENT_SECONDS + 10}; pkill -CONT --exact kube-apiserver"
+)
 """Pause the API server as soon as it exists. A later pause can outlast its time limit for etcd, and then it exits."""
 
 
@@ -121,11 +108,15 @@ def test_a_node_stays_ready_while_its_api_server_starts_slowly(stack):
         query = '{.items[*].status.conditions[?(@.type=="Ready")].lastTransitionTime}'
         return stack.kubectl("get", "nodes", f"--output=jsonpath={query}")
 
+    def started():
+        return [node for node, count in tried.items() if restarted_for(stack, node) > count]
+
     stack.wait_for_redundancy()
-    before = ready_since()
+    tried, before = {node: restarted_for(stack, node) for node in nodes(stack)}, ready_since()
     edit(stack, apiServer={"extraArgs": {**WORKING, "goaway-chance": 0.002}})
     process = stack.start(*up_command(stack))
-    stack.injector.run("master-1", "python3", "-c", PAUSE_NEW_API_SERVER, timeout=UP_SECONDS)
+    eventually(lambda: len(started()) == 1, stack.problems, 300)
+    stack.injector.run(started()[0], "sh", "-c", PAUSE_NEW_API_SERVER, timeout=120)
     output, _ = process.communicate(timeout=UP_SECONDS)
     assert process.returncode == 0, output
     assert ready_since() == before
