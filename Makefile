@@ -112,7 +112,7 @@ lint: $(DEVELOP) ## ruff, import-linter and mypy
 	@$(PY) -m ruff check .
 	@$(PY) -m ruff format --check .
 	@report=$$($(VENV)/bin/lint-imports --no-logo 2>&1) || { echo "$$report" >&2; exit 1; }
-	@echo 'types …' >&2 && $(PY) -m mypy .
+	@echo 'types …' >&2 && $(PY) -m mypy --num-workers auto .
 
 pins: $(DEVELOP) ## move the defaults to the newest patches. For options, see make pins ARGS=--help
 	@$(PY) -m kube_ha.offline.pins $(ARGS)
