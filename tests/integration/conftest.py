@@ -1,5 +1,6 @@
-"""The order in which the workers take the files of this tier."""
+"""The order in which the workers take the files of this tier, and the settings of the programs that they start."""
 
+import os
 from collections import Counter
 from pathlib import Path
 
@@ -19,6 +20,12 @@ SLOWEST = [
     )
 ]
 """Files with few tests that take a minute or so. If they started last, one worker would run them while others idle."""
+
+
+@pytest.fixture(scope="session", autouse=True)
+def rare_garbage_collection_in_go():
+    """Save processor time in the many short runs of pulumi, kubectl, etcd and the API server."""
+    os.environ.update(GOGC="400", GOMEMLIMIT="1GiB")
 
 
 @pytest.hookimpl(trylast=True)

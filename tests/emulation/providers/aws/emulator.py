@@ -10,6 +10,7 @@ from typing import Final
 from moto import settings
 from moto.server import ThreadedMotoServer
 
+from kube_ha import startup
 from tests.emulation.providers.aws.corrections import (
     attachments,
     files,
@@ -40,5 +41,6 @@ def start(port: int = 0) -> str:
 
 
 if __name__ == "__main__":
+    startup.tune_interpreter()
     print(start(), flush=True)
     signal.pause()
