@@ -38,12 +38,16 @@ jobs:
         with:
           arguments: test-integration
 
-  policies:
-    name: Policy pack on all stacks
+  long:
+    name: Long tests of the group ${{ matrix.group }}
+    strategy:
+      fail-fast: false
+      matrix:
+        group: [policies, emulated]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
       - uses: ./.github/actions/test-as-root
         with:
-          arguments: test-long GROUP=policies
+          arguments: test-long GROUP=${{ matrix.group }}

@@ -10,11 +10,8 @@ SLOWEST = [
     Path(__file__).parent / name
     for name in (
         "program/test_installed.py",
-        "components/aws/test_waiting.py",
-        "team/test_team.py",
         "official/test_changes.py",
         "official/test_previews.py",
-        "components/azure/test_strict_run.py",
         "emulation/test_managed_lifecycle.py",
         "policy/test_running_stack.py",
     )
