@@ -1,6 +1,8 @@
 # Targets for development. Each kube-ha command is also a target, which forwards to the command line.
 
-PYTHON  ?= python3
+# sudo replaces PATH, so also look where uv and pyenv install the user's Python.
+PYTHONS := $(shell command -v python3.15) $(wildcard $(addprefix ~$(SUDO_USER)/,.local/bin/python3.15 .pyenv/versions/3.15*/bin/python3))
+PYTHON  ?= $(firstword $(PYTHONS) python3)
 VENV    := .venv
 PY      := $(VENV)/bin/python
 # Stamps are named for the checksum of their inputs, so a step runs again only when these change.
@@ -108,11 +110,13 @@ machines-alone: test-machines
 machines-of/%: test-machines ;
 campaign: test-long
 
+ON_MACHINES := kube_ha/node kube_ha/hosts/receiver.py kube_ha/drills/tenants/greedy_program.py
 lint: $(DEVELOP) ## ruff, import-linter and mypy
 	@$(PY) -m ruff check .
 	@$(PY) -m ruff format --check .
 	@report=$$($(VENV)/bin/lint-imports --no-logo 2>&1) || { echo "$$report" >&2; exit 1; }
 	@echo 'types …' >&2 && $(PY) -m mypy --num-workers auto .
+	@echo "types with the machines' Python …" >&2 && $(PY) -m mypy --num-workers auto --python-version 3.11 $(ON_MACHINES)
 
 pins: $(DEVELOP) ## move the defaults to the newest patches. For options, see make pins ARGS=--help
 	@$(PY) -m kube_ha.offline.pins $(ARGS)
@@ -131,9 +135,9 @@ format: $(DEVELOP) ## format the code and apply safe lint fixes
 	@$(PY) -m ruff format .
 
 # `make up` checks the host before the first download. Later runs leave that to the command itself.
-# A Python without tomllib is too old, which the next line reports.
+# If Python is too old for the check, the next line reports that.
 $(SYNCED):
-	@$(if $(filter up,$(MAKECMDGOALS))$(CHECK_HOST),if $(PYTHON) -c 'import tomllib' 2>/dev/null; then $(PYTHON) -m kube_ha.local.workstation_check; fi)
+	@$(if $(filter up,$(MAKECMDGOALS))$(CHECK_HOST),if $(PYTHON) -c 'import kube_ha' 2>/dev/null; then $(PYTHON) -m kube_ha.local.workstation_check; fi)
 	@$(HAND_OVER) $(PYTHON) -I kube_ha/toolchain/python_environment.py $(VENV)
 	@$(HAND_OVER) $(SILENT) pip install --quiet --disable-pip-version-check --require-hashes -r kube_ha/toolchain/uv.txt
 	@$(HAND_OVER) echo 'Python environment …' >&2 && $(SILENT) uv pip sync --quiet --require-hashes --python $(PY) requirements.lock

@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 import pulumi
 
@@ -27,7 +27,6 @@ from kube_ha.settings.state.records import Saved
 if TYPE_CHECKING:
     from kube_ha.operations.cluster import Cluster
 
-T = TypeVar("T")
 
 NETWORK_TIMEOUT_SECONDS: Final = 60
 """Time limit for retrying the lookup of a user's incomplete network.
@@ -63,7 +62,7 @@ class ControlPlaneArgs:
     """
     has_transforms: bool = False
     """Whether the user passed transforms to `parent`. They run after the transforms of each resource."""
-    running_cluster: Callable[[], "Cluster"] | None = None
+    running_cluster: Callable[[], Cluster] | None = None
     """Function that returns the cluster as the last update left it. None if the caller has not read the state."""
 
 
@@ -171,7 +170,7 @@ class ControlPlane(pulumi.ComponentResource):
         self.issuer = pulumi.Output.from_input({})
         self.application = pulumi.Output.from_input("")
 
-    def look_up_network(self, look_up: Callable[[], T], assume: Callable[[], T]) -> T:
+    def look_up_network[T](self, look_up: Callable[[], T], assume: Callable[[], T]) -> T:
         """Look up a user's existing network, and return it.
 
         Args:
@@ -213,7 +212,7 @@ class ControlPlane(pulumi.ComponentResource):
         """
         return {}
 
-    def before_update(self, operation: Callable[["Cluster"], None]) -> None:
+    def before_update(self, operation: Callable[[Cluster], None]) -> None:
         """Run an operation now, unless this is a preview. Call this before creating the resources that need it."""
         if self.args.running_cluster and downloads.is_real_update():
             with downloads.show_progress():

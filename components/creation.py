@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from kube_ha.operations.cluster import Cluster
 
 
-def prepare_upgrade(cluster: Callable[[], "Cluster"], target: str) -> None:
+def prepare_upgrade(cluster: Callable[[], Cluster], target: str) -> None:
     """Check the cluster and take a snapshot before a version change. Raise RunError if either fails."""
     if base.is_turned_off(kubernetes_version.CHECKS) or downloads.is_mocked():
         return
@@ -62,7 +62,7 @@ def warn_about_old_packages(settings: Settings) -> None:
         pulumi.warn(adapt_commands(warning))
 
 
-def preview_pod_security(settings: Settings, saved: Saved, cluster: Callable[[], "Cluster"]) -> None:
+def preview_pod_security(settings: Settings, saved: Saved, cluster: Callable[[], Cluster]) -> None:
     """In a preview, list the workloads that a stricter Pod Security level would refuse."""
     is_preview = pulumi.runtime.is_dry_run() and not downloads.is_mocked()
     if (
@@ -76,7 +76,7 @@ def preview_pod_security(settings: Settings, saved: Saved, cluster: Callable[[],
             preview(cluster(), default, running_cluster.report)
 
 
-def preview_retention(settings: Settings, saved: Saved, deployed: Deployed, cluster: Callable[[], "Cluster"]) -> None:
+def preview_retention(settings: Settings, saved: Saved, deployed: Deployed, cluster: Callable[[], Cluster]) -> None:
     """In a preview, count the snapshots that a shorter retention would delete."""
     if not pulumi.runtime.is_dry_run() or downloads.is_mocked() or settings.control_plane is Management.MANAGED:
         return
@@ -89,7 +89,7 @@ def preview_retention(settings: Settings, saved: Saved, deployed: Deployed, clus
 
 
 def run_steps(
-    component: base.ControlPlane, cluster: Callable[[], "Cluster"], resources: Sequence[pulumi.Resource]
+    component: base.ControlPlane, cluster: Callable[[], Cluster], resources: Sequence[pulumi.Resource]
 ) -> None:
     cluster_id, kubeconfig = component.steps_inputs()
     args = StepsArgs(

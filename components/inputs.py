@@ -13,7 +13,7 @@ from collections.abc import Awaitable, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import Enum, auto
 from ipaddress import IPv4Network
-from typing import TYPE_CHECKING, Any, Final, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 import pulumi
 
@@ -31,12 +31,11 @@ from kube_ha.settings.stack import NAMESPACE, SettingsError
 from kube_ha.settings.state.secret_settings import SECRET, pattern
 from kube_ha.settings.text.dotted import dotted
 
-T = TypeVar("T")
 Path = tuple[str | int, ...]
 
 if TYPE_CHECKING:
-    OrOutput: TypeAlias = T | pulumi.Output[Any]
-    OrList: TypeAlias = T | Sequence[pulumi.Input[str]]
+    type OrOutput[T] = T | pulumi.Output[Any]
+    type OrList[T] = T | Sequence[pulumi.Input[str]]
 else:
 
     class OrOutput:
@@ -81,7 +80,7 @@ class NetworkSource(Enum):
     """The network's IDs were passed as Pulumi Outputs whose values are unknown in this preview."""
 
 
-def wait(awaitable: Awaitable[T]) -> T:
+def wait[T](awaitable: Awaitable[T]) -> T:
     """Block until `awaitable` has a result, and return the result. Pulumi continues to create other resources
     meanwhile.
     """

@@ -31,7 +31,7 @@ def cluster_entry(kubeconfig: Any) -> dict[str, Any]:
     """Return the endpoint and the CA of a kubeconfig. The result is empty for any other value, such as a path."""
     try:
         return dict(yaml.safe_load(str(kubeconfig))["clusters"][0]["cluster"])
-    except (yaml.YAMLError, LookupError, TypeError, ValueError):
+    except yaml.YAMLError, LookupError, TypeError, ValueError:
         return {}
 
 

@@ -69,7 +69,8 @@ def default_tags(
         if isinstance(resource_tags, Mapping):
             merged: Any = {**tags, **resource_tags}
         else:
-            merged = pulumi.Output.from_input(resource_tags).apply(lambda resolved: {**tags, **resolved})
+            pending: pulumi.Output[Any] = pulumi.Output.from_input(resource_tags)
+            merged = pending.apply(lambda resolved: {**tags, **resolved})
         return pulumi.ResourceTransformationResult({**args.props, property_name: merged}, args.opts)
 
     return add

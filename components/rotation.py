@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from kube_ha.operations.cluster import Cluster
 
 
-def guard_rotation(name: str, settings: Settings, saved: Saved, cluster: Callable[[], "Cluster"]) -> list[Step]:
+def guard_rotation(name: str, settings: Settings, saved: Saved, cluster: Callable[[], Cluster]) -> list[Step]:
     """Raise RunError if the update takes an unsafe rotation step. Return the steps that must follow the update."""
     changed = rotation_steps.changed(settings, saved)
     if not changed and settings.authorities == settings.keys == AuthoritySettings():

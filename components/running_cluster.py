@@ -49,7 +49,7 @@ def from_state(
     state: Mapping[str, Any],
     saved: Saved,
     opts: pulumi.ResourceOptions | None,
-) -> "Cluster":
+) -> Cluster:
     """Return the cluster as the last update left it. This imports the cloud's SDK, so call it only when needed."""
     from kube_ha.operations.cluster import Cluster  # noqa: PLC0415 - most previews do not need it
 

@@ -24,7 +24,7 @@ class StepsArgs:
     steps: Sequence[Step]
     recorded: Mapping[str, Any]
     """Outputs of this component in the last update."""
-    cluster: Callable[[], "Cluster"]
+    cluster: Callable[[], Cluster]
     cluster_id: pulumi.Output[str]
     """A value that changes if the cluster is replaced, which opens all steps again."""
     kubeconfig: pulumi.Output[str]
@@ -77,7 +77,7 @@ class Steps(pulumi.ComponentResource):
 
         return before.apply(run)
 
-    async def _updated_cluster(self) -> "Cluster | None":
+    async def _updated_cluster(self) -> Cluster | None:
         """Wait for the control plane's resources. Return None if Pulumi left one out, as with `--target`."""
         kubeconfig, listed = await self._args.kubeconfig.future(), self._args.resources
         ids = [await resource.id.future() for resource in listed if isinstance(resource, pulumi.CustomResource)]

@@ -30,7 +30,7 @@ class Values:
     setting: str
 
     @classmethod
-    def of(cls, control_plane: Resource, component: str) -> "Values":
+    def of(cls, control_plane: Resource, component: str) -> Values:
         setting = component if component in KUBELET else f"{component}.extraArgs"
         return cls(control_plane, control_plane.properties.group(f"{INPUT}.{component}"), setting)
 

@@ -83,11 +83,11 @@ class Properties:
             return None
         try:
             number = float(value)
-        except (TypeError, ValueError):
+        except TypeError, ValueError:
             return None
         return number if isfinite(number) else None
 
-    def group(self, path: str) -> "Properties":
+    def group(self, path: str) -> Properties:
         value = self.any(path)
         return Properties(value if isinstance(value, Mapping) else {}, self.full_path(path))
 
@@ -107,7 +107,7 @@ class Properties:
         """Return the strings at these paths. Each path may hold one string or a list."""
         return [text for path in paths for text in ([self.text(path)] if self.text(path) else self.texts(path))]
 
-    def groups(self, path: str) -> Iterator["Properties"]:
+    def groups(self, path: str) -> Iterator[Properties]:
         for index, item in enumerate(self.items(path)):
             if isinstance(item, Mapping):
                 yield Properties(item, self.full_path(f"{path}[{index}]"))

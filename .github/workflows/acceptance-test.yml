@@ -30,6 +30,9 @@ jobs:
       PULUMI_CONFIG_PASSPHRASE: ${{ secrets.PULUMI_CONFIG_PASSPHRASE }}
     steps:
       - uses: actions/checkout@v5
+      - uses: actions/setup-python@v6
+        with:
+          python-version-file: .python-version
 
       - if: endsWith(inputs.stack, '-aws') || endsWith(inputs.stack, '-eks')
         uses: aws-actions/configure-aws-credentials@v5

@@ -18,9 +18,12 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false # The next step compiles and runs code from new releases.
+      - uses: actions/setup-python@v6
+        with:
+          python-version-file: .python-version
       - run: |
           sudo apt-get update
-          sudo apt-get install --yes python3-venv debian-archive-keyring
+          sudo apt-get install --yes debian-archive-keyring
           sudo cp /usr/share/keyrings/debian-archive-keyring.gpg /etc/apt/trusted.gpg.d/
           make pins
           make test

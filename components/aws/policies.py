@@ -137,7 +137,7 @@ def document(*statements: Statement) -> dict[str, Any]:
 class UnknownArn:
     """Placeholder for the ARN of a resource that does not exist yet."""
 
-    def apply(self, change: Any) -> "UnknownArn":
+    def apply(self, change: Any) -> UnknownArn:
         return self
 
 

@@ -3,9 +3,10 @@
 import os
 import shutil
 import sys
+import threading
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 from kube_ha.hosts.fleet import Host
 from kube_ha.hosts.rollout import pending_of
@@ -15,6 +16,8 @@ from kube_ha.node.base.waiting import wait_until
 from kube_ha.node.boot import apt_archive
 from kube_ha.node.etcd.health import Level
 
+T = TypeVar("T")
+PARSING: Final = threading.Lock()
 Checksums = Mapping[str, Mapping[str, str]]
 SERVING_PATH: Final = Level.SERVING.value
 LIVENESS_PATH: Final = Level.LIVE.value

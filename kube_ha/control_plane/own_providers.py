@@ -32,7 +32,7 @@ def require_provider(settings: Settings) -> None:
         return
     try:
         project = yaml.safe_load(Path(pulumi.get_root_directory(), FILE).read_bytes())
-    except (OSError, yaml.YAMLError):
+    except OSError, yaml.YAMLError:
         return  # Pulumi also accepts other file names.
     if not is_found(name, project, os.environ.get("PATH", ""), pulumi_home()):
         raise SettingsError(

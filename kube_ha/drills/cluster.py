@@ -282,7 +282,7 @@ def http_get(address: str, port: int, path: str) -> HttpResponse | None:
         content = response.read()
         compressed = response.headers["Content-Encoding"] == "gzip"
         return HttpResponse(response.status, (gzip.decompress(content) if compressed else content).decode())
-    except (OSError, http.client.HTTPException):
+    except OSError, http.client.HTTPException:
         return None
     finally:
         connection.close()

@@ -82,5 +82,5 @@ def read(ssh: Ssh, etcd_device: str, free_address: str = "") -> Facts:
     )
     try:
         return Facts.parse(output, started, time.time())
-    except (ValueError, KeyError):
+    except ValueError, KeyError:
         raise HostError(f"{ssh.target.name}: the host does not seem to run Linux. Install Debian 12 or 13") from None

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
-from typing import Self, TypeVar
+from typing import Self
 
 from kube_ha.hosts.session import RemoteStore, Session
 from kube_ha.hosts.ssh import Target
@@ -10,8 +10,6 @@ from kube_ha.node.base.cloud import CloudError
 from kube_ha.node.base.parallel import parallel_map
 from kube_ha.node.etcd.record import Stored
 from kube_ha.node.hosts.release import Entry, HostRole, Roster
-
-T = TypeVar("T")
 
 
 class Host(Entry):
@@ -76,7 +74,7 @@ class Fleet:
         return [host for host in self.hosts if host.role is role]
 
     @staticmethod
-    def each(hosts: Iterable[Host], action: Callable[[Host], T]) -> dict[str, T]:
+    def each[T](hosts: Iterable[Host], action: Callable[[Host], T]) -> dict[str, T]:
         """Run an action for all hosts at once, and return the results by host name."""
         listed: Sequence[Host] = list(hosts)
         return dict(zip((host.name for host in listed), parallel_map(action, listed), strict=True))

@@ -141,7 +141,7 @@ class RemoteStore:
             session = self.session()
             try:
                 return session.call(method, **arguments)
-            except (AccessDeniedError, ConflictError, NotFoundError):
+            except AccessDeniedError, ConflictError, NotFoundError:
                 raise
             except (HostError, CloudError) as error:
                 self._working = None

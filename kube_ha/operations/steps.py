@@ -36,7 +36,7 @@ class Step:
     """Key in the record. A step that must run again for a new version has that version in its name."""
     action: str
     """Description in the imperative, such as "create the default StorageClass"."""
-    run: Callable[["Cluster"], object]
+    run: Callable[[Cluster], object]
     """Function that raises `PostponedError` to leave the step open, and `RefusedError` to fail the update.
 
     It may return a line for the user.
@@ -71,7 +71,7 @@ def plan(steps: Iterable[Step], record: Mapping[str, str]) -> dict[str, str]:
     return {step.name: status(step) for step in steps}
 
 
-def attempt(step: Step, cluster: "Cluster", report: Callable[[str], object] = print_info) -> Status:
+def attempt(step: Step, cluster: Cluster, report: Callable[[str], object] = print_info) -> Status:
     """Run a step, and warn if it stays open. Raise `RefusedError` if it fails."""
     skip = f"To omit the step, run {'each' if step.repeats else 'one'} update with {SKIP_VARIABLE}={step.name}"
     print_info(f"{cluster.name}: {step.action} …")

@@ -1,7 +1,5 @@
 """Descriptions of the two AWS platforms, self-managed and EKS, for kube-ha's list of supported platforms."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING, Final
 

@@ -1,7 +1,5 @@
 """Description of the Azure (AKS) platform, for kube-ha's list of supported platforms."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING, Final
 

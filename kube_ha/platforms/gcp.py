@@ -1,7 +1,5 @@
 """Describes Google Cloud and GKE for the registry of supported platforms (`kube_ha/platforms/registry.py`)."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING, Final
 

@@ -1,7 +1,5 @@
 """Describes the user's own servers for the registry of supported platforms."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Final
 
 from kube_ha.platforms.platform_spec import CloudSpec, Platform

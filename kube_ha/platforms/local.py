@@ -1,7 +1,5 @@
 """Describes the local cloud (a cloud emulated on this host) for the registry of supported platforms."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Final
 
 from kube_ha.platforms.platform_spec import CloudSpec, Platform

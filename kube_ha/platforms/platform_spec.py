@@ -3,8 +3,6 @@
 Each cloud's module in this folder creates instances of these classes without importing the cloud's SDK.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field

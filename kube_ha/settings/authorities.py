@@ -41,7 +41,7 @@ class AuthoritySettings(Group):
         return self
 
     @property
-    def next_step(self) -> "AuthoritySettings":
+    def next_step(self) -> AuthoritySettings:
         """The settings for the next step of the key rotation. If no rotation is in progress, that step starts a new
         one.
         """
@@ -52,7 +52,7 @@ class AuthoritySettings(Group):
             return AuthoritySettings(signing=newest, trusted=self.trusted)
         return AuthoritySettings(signing=newest, trusted=(newest,))
 
-    def reachable_from(self, before: "AuthoritySettings") -> bool:
+    def reachable_from(self, before: AuthoritySettings) -> bool:
         """Return whether these settings are at most one rotation step ahead of or behind `before`.
 
         Only then do machines with the two settings accept each other's certificates.

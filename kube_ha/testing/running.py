@@ -136,7 +136,7 @@ def forget(module: str) -> None:
 def ignore_copies_of_error(loop: asyncio.AbstractEventLoop) -> None:
     """Keep a failed program's other futures from logging the same error when they are garbage collected.
 
-    That would happen during a later test. Before Python 3.11.8 it can also break `ast.parse` (CPython issue 106905).
+    That would happen during a later test.
     """
     loop.set_exception_handler(lambda *_: None)
 

@@ -8,7 +8,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-MINIMUM = (3, 11)
+MINIMUM = (3, 15)
 VERSION = f"{sys.version_info[0]}.{sys.version_info[1]}"
 INSTALL_VENV = f"sudo apt-get install python{VERSION}-venv"
 USABLE = f"import pip, sys; sys.exit(sys.version_info < {MINIMUM})"
@@ -27,8 +27,8 @@ def ensure(folder: Path) -> str:
         return ""
     if sys.version_info < MINIMUM:
         return (
-            f"kube-ha needs Python 3.11 or newer, but {sys.executable} is {VERSION}. Install a newer Python"
-            " and select it, for example: make PYTHON=python3.12 up"
+            f"kube-ha needs Python 3.15 or newer, but {sys.executable} is {VERSION}. Install it, for example with"
+            " `uv python install 3.15`. If it is already installed, run: make environment PYTHON=/path/to/python3.15"
         )
     result = subprocess.run(
         [sys.executable, "-m", "venv", "--clear", folder], capture_output=True, text=True, check=False

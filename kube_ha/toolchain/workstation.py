@@ -27,7 +27,7 @@ def setting(stack: str, name: str) -> Any:
     try:
         config = yaml.safe_load((STACKS / f"Pulumi.{stack}.yaml").read_bytes())["config"]
         return config.get(f"kube-ha:{name}", config.get(name))
-    except (OSError, ValueError, KeyError, TypeError, AttributeError, yaml.YAMLError):
+    except OSError, ValueError, KeyError, TypeError, AttributeError, yaml.YAMLError:
         return None
 
 

@@ -170,7 +170,7 @@ def copy_lines(command: list[str], pipe: IO[str], started: float, log: Path, lin
             file.write(f"{time.monotonic() - started:8.2f}  {line}")
 
 
-def wait_for_exit(process: "subprocess.Popen[str]", gives_up: Callable[[], bool]) -> int | None:
+def wait_for_exit(process: subprocess.Popen[str], gives_up: Callable[[], bool]) -> int | None:
     """Return the exit code as soon as there is one. `Popen.wait` with a timeout would notice it up to 50 ms late."""
     descriptor = os.pidfd_open(process.pid)
     try:
@@ -182,7 +182,7 @@ def wait_for_exit(process: "subprocess.Popen[str]", gives_up: Callable[[], bool]
         os.close(descriptor)
 
 
-def stop_session(process: "subprocess.Popen[str]") -> None:
+def stop_session(process: subprocess.Popen[str]) -> None:
     """Stop a command and its descendants. Pulumi's plugins stay in its session, but leave its process group."""
 
     def members() -> list[int]:

@@ -66,7 +66,7 @@ def program_name(words: Sequence[str]) -> str:
 def process_seconds(pid: int) -> float:
     try:
         return usage.cpu_ticks(usage.PROC / str(pid)) / usage.TICKS_PER_SECOND
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return 0.0
 
 

@@ -29,7 +29,7 @@ def by_name(measure: Callable[[Path], int], pids: Iterable[int], proc: Path = PR
     for pid in pids:
         try:
             total[(proc / str(pid) / "comm").read_text().strip()] += measure(proc / str(pid))
-        except (FileNotFoundError, ProcessLookupError):
+        except FileNotFoundError, ProcessLookupError:
             continue
     return total
 

@@ -4,6 +4,7 @@ import itertools
 import json
 import shutil
 import subprocess
+import sys
 import tempfile
 from contextlib import contextmanager
 from pathlib import Path
@@ -61,6 +62,12 @@ def running(clone, declaration, commit):
             yield stack
 
 
+def create_old_environment(clone):
+    """Give a release the distribution's Python, as its README did. The update must then replace the environment."""
+    command = [sys.executable, "-m", "uv", "venv", "--quiet", "--seed", "--no-project", "--python", "/usr/bin/python3"]
+    subprocess.run([*command, clone / ".venv"], check=True)
+
+
 def create_data(cluster):
     """Create an encrypted object and an object of a custom type, and return a token that the cluster has signed."""
     cluster.kubectl("create", "secret", "generic", "kept", "--from-literal=word=open")
@@ -93,6 +100,8 @@ def check_out(clone, commit=None):
     if commit:
         archive = subprocess.run(["git", "archive", commit], cwd=REPOSITORY, capture_output=True, check=True).stdout
         subprocess.run(["tar", "--extract", "--directory", clone], input=archive, check=True)
+        if not (clone / ".venv").exists():
+            create_old_environment(clone)
     else:
         ignored = shutil.ignore_patterns(*NOT_CLONED)
         shutil.copytree(REPOSITORY, clone, symlinks=True, ignore=ignored, dirs_exist_ok=True)

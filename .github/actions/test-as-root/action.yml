@@ -9,6 +9,9 @@ inputs:
 runs:
   using: composite
   steps:
+    - uses: actions/setup-python@v6
+      with:
+        python-version-file: .python-version
     # The tests install the official AWS and Google Cloud providers from conda-forge.
     - uses: mamba-org/setup-micromamba@v2
     - shell: bash
@@ -16,6 +19,5 @@ runs:
         ARGUMENTS: ${{ inputs.arguments }}
       run: |
         sudo apt-get update
-        sudo apt-get install --yes python3-venv
         read -ra arguments <<< "$ARGUMENTS"
         sudo env "PATH=$PATH" CI=true make "${arguments[@]}"

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import pulumi
 
@@ -38,8 +38,6 @@ MAX_ALARM_PERIOD_SECONDS: Final = 24 * 3600
 The alarm needs a window of two backup intervals. If the window would exceed this limit, kube-ha creates no alarm. With
 rare backups, the alarm would fire on a new cluster before its first backup.
 """
-
-AnyAlarm = TypeVar("AnyAlarm", Alarm, RatioAlarm)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -82,7 +80,7 @@ class ClusterMonitoring(pulumi.ComponentResource):
         create_dashboard(name, args.region, self.graphs(), child)
         self.register_outputs({"topicArn": self.topic_arn})
 
-    def with_link(self, suffix: str, alarm: AnyAlarm) -> AnyAlarm:
+    def with_link[AnyAlarm: (Alarm, RatioAlarm)](self, suffix: str, alarm: AnyAlarm) -> AnyAlarm:
         entry = runbook.alarm_entry("eks", suffix)
         return replace(alarm, description=runbook.with_link(alarm.description, self.args.runbook_url, entry))
 

@@ -5,7 +5,7 @@ import time
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import Final, TypeVar
+from typing import Final
 
 import pulumi
 from pydantic import ValidationError
@@ -23,8 +23,6 @@ from kube_ha.node.healing.group_report import GroupReport
 from kube_ha.node.healing.heartbeat import STALE_SECONDS, Heartbeat
 from kube_ha.settings.state import rotation_steps
 from kube_ha.settings.versions.kubernetes_version import VERSION, WORKERS
-
-Report = TypeVar("Report", Heartbeat, GroupReport)
 
 ADVICE: Final = (
     f"{waiting.ADVICE} If a group launches no instance, read its activity history in the EC2 console. Pulumi deletes"
@@ -48,7 +46,7 @@ class Reports:
     def groups(self) -> GroupReport | None:
         return self._read(self._keys.groups, GroupReport)
 
-    def _read(self, key: str, kind: type[Report]) -> Report | None:
+    def _read[Report: (Heartbeat, GroupReport)](self, key: str, kind: type[Report]) -> Report | None:
         try:
             report = kind.model_validate_json(self._get(key) or b"")
         except ValidationError:

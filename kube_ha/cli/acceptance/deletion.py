@@ -68,10 +68,10 @@ class Deletion:
             started = time.monotonic()
             try:
                 down.down(self.engine, confirmed_name=self.engine.stack)
-            except (EngineError, RefusedError):
-                remaining = [*self.engine.resources(), *filter(is_kept, created)]
+            except EngineError, RefusedError:
+                entries = [*self.engine.resources(), *filter(is_kept, created)]
                 self.leftovers = Leftovers(
-                    unexpected=sorted({describe(entry) for entry in remaining if is_in_cloud(entry)})
+                    unexpected=sorted({describe(entry) for entry in entries if is_in_cloud(entry)})
                 )
                 raise
             kept = {**deployment, "resources": only_kept(created), "pending_operations": []}

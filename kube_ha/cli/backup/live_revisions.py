@@ -56,6 +56,6 @@ def read_gauge(url: str, name: str, timeout: float) -> int | None:
     try:
         with direct.open(url, timeout=timeout) as response:
             lines = response.read().decode().splitlines()
-    except (OSError, HTTPException):
+    except OSError, HTTPException:
         return None
     return next((int(float(line.split()[1])) for line in lines if line.startswith(f"{name} ")), None)

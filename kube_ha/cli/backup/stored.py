@@ -89,7 +89,7 @@ def is_terminating(value: bytes) -> bool:
             return bool(json.loads(value)["metadata"].get("deletionTimestamp"))
         metadata = bytes_field(bytes_field(value.removeprefix(PROTOBUF), 2), METADATA)
         return DELETION_TIMESTAMP in dict(fields(metadata))
-    except (ValueError, KeyError, TypeError, AttributeError):
+    except ValueError, KeyError, TypeError, AttributeError:
         return False
 
 
@@ -111,7 +111,7 @@ def last_manager(value: bytes) -> str:
             entries = json.loads(value)["metadata"]["managedFields"]
             updates = [(entry.get("time", ""), entry["manager"]) for entry in entries]
         return str(max(updates)[1])
-    except (ValueError, KeyError, TypeError, AttributeError):
+    except ValueError, KeyError, TypeError, AttributeError:
         return ""
 
 
@@ -121,7 +121,7 @@ def api_version(value: bytes) -> str:
         if not value.startswith(PROTOBUF):
             return str(json.loads(value)["apiVersion"])
         return bytes_field(bytes_field(value.removeprefix(PROTOBUF), 1), 1).decode()
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         return ""
 
 

@@ -32,7 +32,7 @@ class UndeleteOptions:
     yes: bool = False
     overwrite: bool = False
 
-    def normalized(self) -> "UndeleteOptions":
+    def normalized(self) -> UndeleteOptions:
         """Return a copy of the options, with any namespace moved from the `object` field to the `namespace` field.
 
         `object` may be `kind/namespace/name`, as `kube-ha changes` prints it. It may also be `namespace/NAME`, which
@@ -114,7 +114,7 @@ class State:
     The revision is reached by replaying recorded etcd changes onto the snapshot.
     """
     description: str = ""
-    fallback: "State | None" = None
+    fallback: State | None = None
     """State to use instead, unless the object is terminating in this state."""
 
 

@@ -63,7 +63,7 @@ class Endpoint:
         try:
             connection.request("GET", path)
             return connection.getresponse().status
-        except (OSError, http.client.HTTPException):
+        except OSError, http.client.HTTPException:
             return 0
         finally:
             connection.close()
@@ -217,7 +217,7 @@ def check_idle_timeout(endpoint: Endpoint, seconds: float) -> Finding:
             connection.request("GET", "/readyz")
             connection.getresponse().read()
             time.sleep(pause)
-    except (OSError, http.client.HTTPException):
+    except OSError, http.client.HTTPException:
         return problem(
             f"a test connection through the load balancer was closed after {seconds:g} s of idle time. Raise"
             " the load balancer's idle timeout to one hour. Otherwise, idle sessions of `kubectl exec` and"

@@ -31,7 +31,7 @@ def read_deployment(environ: Mapping[str, str], project: Path, stack: str) -> di
         return None
     try:
         return read_checkpoint(Path(url[1]), yaml.safe_load((project / FILE).read_bytes())["name"], stack)
-    except (OSError, ValueError, LookupError, TypeError, yaml.YAMLError):
+    except OSError, ValueError, LookupError, TypeError, yaml.YAMLError:
         return None
 
 
@@ -66,7 +66,7 @@ def is_selected(environ: Mapping[str, str], project: Path, stack: str) -> bool:
         name = yaml.safe_load((project / FILE).read_bytes())["name"]
         workspace = Path(environ["PULUMI_HOME"], "workspaces", f"{name}-{path_hash}-workspace.json")
         selected = json.loads(workspace.read_bytes())["stacks"][environ["PULUMI_BACKEND_URL"]]
-    except (OSError, ValueError, LookupError, TypeError, yaml.YAMLError):
+    except OSError, ValueError, LookupError, TypeError, yaml.YAMLError:
         return False
     return bool(selected == f"organization/{name}/{stack}")
 

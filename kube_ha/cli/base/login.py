@@ -73,7 +73,7 @@ def project_backend(repository: Path) -> str:
     """Return `backend.url` from Pulumi.yaml, or an empty string. Pulumi itself reports an invalid file."""
     try:
         return str(yaml.safe_load((repository / FILE).read_bytes())["backend"]["url"] or "")
-    except (OSError, KeyError, TypeError, yaml.YAMLError):
+    except OSError, KeyError, TypeError, yaml.YAMLError:
         return ""
 
 
@@ -81,5 +81,5 @@ def current_login(folder: Path) -> str:
     """Return the backend URL of the last `pulumi login`, or an empty string."""
     try:
         return str(json.loads((folder / "credentials.json").read_bytes())["current"] or "")
-    except (OSError, ValueError, KeyError):
+    except OSError, ValueError, KeyError:
         return ""

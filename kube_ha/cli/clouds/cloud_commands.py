@@ -3,8 +3,6 @@
 Each cloud subclasses `CloudCommands` and registers the subclass in `kube_ha/platforms/`.
 """
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import AbstractContextManager

@@ -41,7 +41,7 @@ At = Annotated[
 ]
 
 
-def open_bucket(stack: str, cluster: str, bucket: str = "") -> "ClusterStorage":
+def open_bucket(stack: str, cluster: str, bucket: str = "") -> ClusterStorage:
     from kube_ha.cli.backup import bare_bucket
     from kube_ha.cli.base.object_store import open_storage
 

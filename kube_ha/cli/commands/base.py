@@ -5,7 +5,7 @@ import sys
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any, Final, NoReturn, TypeVar
+from typing import TYPE_CHECKING, Annotated, Any, Final, NoReturn
 
 from cyclopts import App, Group, Parameter, Token
 from cyclopts.validators import Number
@@ -116,13 +116,11 @@ class Command:
 
 
 COMMANDS: Final[dict[str, Command]] = {}
-OPENED: Final[dict[tuple[str, str], "Engine"]] = {}
+OPENED: Final[dict[tuple[str, str], Engine]] = {}
 """Engines that have already read their state, by stack and cluster. `open_cluster` returns each of them once."""
 
-Function = TypeVar("Function", bound=Callable[..., int])
 
-
-def command(
+def command[Function: Callable[..., int]](
     group: Group,
     name: str = "",
     *,
@@ -155,7 +153,7 @@ def explain_yes(name: str, typed: str) -> str:
     return f"{typed} is not needed, because `kube-ha {name}` never asks for confirmation. Run the command without it"
 
 
-def open_stack(stack: str) -> "Engine":
+def open_stack(stack: str) -> Engine:
     """Return the Pulumi CLI wrapper (`Engine`) for a stack that is configured by a kube-ha stack file.
 
     Raises:
@@ -175,7 +173,7 @@ def open_stack(stack: str) -> "Engine":
     return Engine(stack, REPOSITORY)
 
 
-def open_cluster(stack: str, cluster: str, *, kubectl: bool = False) -> "Engine":
+def open_cluster(stack: str, cluster: str, *, kubectl: bool = False) -> Engine:
     """Return the Pulumi CLI wrapper (`Engine`) for one cluster.
 
     With kube-ha stack files, each stack is one cluster. In the user's own Pulumi program, `cluster` names the

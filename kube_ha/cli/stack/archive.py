@@ -58,7 +58,7 @@ def saved_settings(engine: Engine) -> Saved:
     """Return what the last update saved. A computer with internet access often cannot reach the stack's state."""
     try:
         saved = stack_state.saved_settings(engine.resources())
-    except (EngineError, MissingToolError):
+    except EngineError, MissingToolError:
         saved = {}
     if not saved:
         print_info(f"stack {engine.stack} has no state here, so the archive gets the versions for a new stack")

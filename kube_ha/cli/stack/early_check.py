@@ -66,7 +66,7 @@ def resolve(settings: Settings, saved: Saved) -> None:
 def saved_settings(stack: str, project: Path) -> Saved:
     try:
         resources = Engine(stack, project).resources()
-    except (EngineError, MissingToolError):
+    except EngineError, MissingToolError:
         raise AmbiguousError from None
     saved = stack_state.saved_settings(resources)
     # The program derives the settings of a stack from kube-ha 0.1.0 from its outputs.

@@ -168,7 +168,7 @@ def server_arguments(folder: Path, stack: str) -> Mapping[str, Sequence[str]]:
 
 
 @contextmanager
-def run_servers(folder: Path, stack: str) -> Iterator[Sequence["subprocess.Popen[bytes]"]]:
+def run_servers(folder: Path, stack: str) -> Iterator[Sequence[subprocess.Popen[bytes]]]:
     """Run VictoriaMetrics and vmalert for the duration of the `with` block.
 
     Raises:
@@ -189,7 +189,7 @@ def run_servers(folder: Path, stack: str) -> Iterator[Sequence["subprocess.Popen
 
 
 @contextmanager
-def run_process(command: Sequence[str], log: Path) -> Iterator["subprocess.Popen[bytes]"]:
+def run_process(command: Sequence[str], log: Path) -> Iterator[subprocess.Popen[bytes]]:
     """Run a process for the duration of the block. Stop it with SIGTERM so that it can flush its data."""
     with log.open("wb") as log_file, subprocess.Popen(command, stdout=log_file, stderr=log_file) as server:
         try:
@@ -198,7 +198,7 @@ def run_process(command: Sequence[str], log: Path) -> Iterator["subprocess.Popen
             server.terminate()
 
 
-def wait_until_healthy(server: "subprocess.Popen[bytes]", port: int, name: str, log: Path) -> None:
+def wait_until_healthy(server: subprocess.Popen[bytes], port: int, name: str, log: Path) -> None:
     for _ in attempts(START_SECONDS, 0.1):
         if is_healthy(port):
             return
@@ -212,5 +212,5 @@ def is_healthy(port: int) -> bool:
     try:
         with urllib.request.urlopen(f"http://127.0.0.1:{port}/health", timeout=1) as response:
             return bool(response.status == 200)
-    except (OSError, urllib.error.URLError):
+    except OSError, urllib.error.URLError:
         return False

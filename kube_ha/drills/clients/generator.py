@@ -73,7 +73,7 @@ class Generator:
             async with asyncio.timeout(TIMEOUT):
                 connection = await self._pool.acquire()
                 response = await connection.exchange(message)
-        except (OSError, EOFError, ConnectError, TimeoutError):
+        except OSError, EOFError, ConnectError, TimeoutError:
             if connection:
                 connection.abort()
             self._write(1, 0)

@@ -52,7 +52,7 @@ NOT_STARTABLE_ERRORS: Final = frozenset({"IncorrectInstanceState", "InvalidInsta
 """EC2 error codes that mean an instance cannot be started, because it is still stopping or is being replaced."""
 
 
-def connect(region: str, cluster: str, config: Path) -> "AwsInjector":
+def connect(region: str, cluster: str, config: Path) -> AwsInjector:
     """Return a fault injector for an AWS cluster. It uses the AWS credentials from the environment.
 
     Raises:

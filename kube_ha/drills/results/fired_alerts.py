@@ -20,7 +20,7 @@ def firing(stack: str) -> set[str]:
             f"http://127.0.0.1:{MONITOR_PORT}/api/v1/alerts", timeout=TIMEOUT_SECONDS
         ) as response:
             alerts = json.loads(response.read())["data"]["alerts"]
-    except (OSError, ValueError, KeyError):
+    except OSError, ValueError, KeyError:
         return set()
     return {
         alert["labels"]["alertname"]

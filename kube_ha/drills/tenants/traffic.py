@@ -62,7 +62,7 @@ class Client:
             response = connection.getresponse()
             while response.read(1 << 20):
                 pass
-        except (OSError, http.client.HTTPException):
+        except OSError, http.client.HTTPException:
             connection.close()
             return 0
         return int(response.status)

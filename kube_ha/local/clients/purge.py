@@ -32,7 +32,7 @@ def purge(client: Client, stack: str) -> list[str]:
     try:
         if resources:
             client.purge(stack)
-    except (CloudRefusalError, UnreachableError):
+    except CloudRefusalError, UnreachableError:
         _stop_supervisor(client.root)
         for name in names:
             sweep(name, network_folder(client.root, name))

@@ -32,7 +32,7 @@ class Owner(BaseModel):
     urn: str
 
     @classmethod
-    def of(cls, urn: str) -> "Owner":
+    def of(cls, urn: str) -> Owner:
         """Parse a URN of the form urn:pulumi:<stack>::<project>::<types>::<name>."""
         return cls(stack=urn.split("::", maxsplit=1)[0].removeprefix("urn:pulumi:"), urn=urn)
 

@@ -135,7 +135,7 @@ class _RequestHandler(BaseHTTPRequestHandler):
         try:
             self._send(response)
             self.wfile.flush()
-        except (BrokenPipeError, ConnectionResetError, TimeoutError):
+        except BrokenPipeError, ConnectionResetError, TimeoutError:
             self.close_connection = True
 
     def _status(self, error: Exception) -> int:

@@ -37,7 +37,7 @@ class KeyWrapper:
     def unwrap(self, wrapped: bytes) -> bytes:
         try:
             return AESGCM(self._key()).decrypt(wrapped[:NONCE_BYTES], wrapped[NONCE_BYTES:], None)
-        except (InvalidTag, ValueError):
+        except InvalidTag, ValueError:
             raise WrappingError(
                 f"cannot decrypt the data. It is corrupt, or it was not encrypted with the key in {self._file}"
             ) from None

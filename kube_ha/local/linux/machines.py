@@ -140,7 +140,7 @@ def _wait_for_init(place: MachineLocation, container: Process) -> Process:
 def _is_pid_one(pid: int) -> bool:
     try:
         lines = Path(f"/proc/{pid}/status").read_text().splitlines()
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return False
     inner = next((line.split()[-1] for line in lines if line.startswith("NSpid:")), "")
     return inner == "1"

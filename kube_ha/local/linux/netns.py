@@ -5,7 +5,6 @@ import os
 import threading
 from collections.abc import Callable
 from pathlib import Path
-from typing import TypeVar
 
 from kube_ha.local.linux.commands import run
 
@@ -17,8 +16,6 @@ CONNECTIONS = 16384
 A real machine with 2 GiB of memory has the same number. The kube-ha agent scans the whole table several times a second.
 Scanning the host's table instead would be slow, because it is sixteen times larger.
 """
-
-T = TypeVar("T")
 
 
 def names(prefix: str) -> list[str]:
@@ -42,7 +39,7 @@ def remove(name: str) -> None:
         run("ip", "netns", "delete", name)
 
 
-def run_inside(name: str, call: Callable[[], T]) -> T:
+def run_inside[T](name: str, call: Callable[[], T]) -> T:
     """Run `call` in a namespace and return the result. Sockets that `call` opens stay in the namespace."""
     result: list[T] = []
     failure: list[BaseException] = []

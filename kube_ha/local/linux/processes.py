@@ -71,7 +71,7 @@ def stat(pid: int) -> list[str] | None:
     """Return the fields of /proc/<pid>/stat starting at field 3 (state), or None if the process does not exist."""
     try:
         return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return None
 
 
@@ -85,7 +85,7 @@ def process(pid: int) -> Process:
 def children(pid: int) -> list[int]:
     try:
         return [int(child) for child in Path(f"/proc/{pid}/task/{pid}/children").read_text().split()]
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return []
 
 
@@ -99,5 +99,5 @@ def arguments(pid: int) -> list[str]:
     """Return a process's command line, or an empty list if the process does not exist."""
     try:
         return Path(f"/proc/{pid}/cmdline").read_text(errors="replace").rstrip("\0").split("\0")
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return []

@@ -50,7 +50,7 @@ class Ticks:
         user, nice, system, idle, iowait, irq, softirq, steal = map(int, stat.splitlines()[0].split()[1:9])
         return cls(user + nice + system + idle + iowait + irq + softirq + steal, idle + iowait)
 
-    def usage_since(self, before: "Ticks") -> float:
+    def usage_since(self, before: Ticks) -> float:
         """Return the CPU usage since `before`, from 0 to 1. Steal time counts as used."""
         total = self.total - before.total
         return 1 - (self.idle - before.idle) / total if total else 0.0

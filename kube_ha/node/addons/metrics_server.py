@@ -19,7 +19,7 @@ from kube_ha.node.addons.workloads import (
 )
 from kube_ha.node.base.machine import Machine
 
-VERSION: Final = "0.9.0"
+VERSION: Final = "0.9.2"
 IMAGE: Final = f"registry.k8s.io/metrics-server/metrics-server:v{VERSION}"
 
 NAME: Final = "kube-ha-metrics-server"

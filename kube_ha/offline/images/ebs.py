@@ -1,8 +1,6 @@
 """Build images of the EBS CSI driver and its sidecars, for emulated runs that cannot reach a registry.
 
-The images are built from upstream sources and get the names that the cluster expects. The driver is the newest version
-whose source is available and builds with Go 1.26. It differs from the release on real clusters but accepts the same
-options.
+The images are built from upstream sources and get the names that the cluster expects.
 """
 
 from pathlib import Path
@@ -20,7 +18,7 @@ from kube_ha.toolchain.tools.install import Installer
 from kube_ha.toolchain.tools.tool import GoModules, Match, Tool
 
 DRIVER: Final = "aws-ebs-csi-driver"
-VERSION: Final = "1.63.0"
+VERSION: Final = "1.68.1"
 
 PACKAGES: Final = {
     DRIVER: f"github.com/kubernetes-sigs/{DRIVER}/cmd",

@@ -9,7 +9,7 @@ import sys
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import grpc
 from google.protobuf import empty_pb2, json_format, struct_pb2
@@ -22,7 +22,6 @@ from kube_ha.plugins.server import Provider, diff_response, serve_until_stopped,
 UNKNOWN: Final = UNKNOWN_TEXT
 
 Properties = Mapping[str, Any]
-Entry = TypeVar("Entry")
 
 
 @dataclass(frozen=True)
@@ -70,7 +69,9 @@ class Plugin(Provider):
             context.abort(grpc.StatusCode.INVALID_ARGUMENT, str(error))
 
 
-def require_supported(known: Mapping[str, Entry], token: str, context: grpc.ServicerContext, message: str) -> Entry:
+def require_supported[Entry](
+    known: Mapping[str, Entry], token: str, context: grpc.ServicerContext, message: str
+) -> Entry:
     """Return `known[token]` for a Pulumi type or function token.
 
     If the token is unknown, fail the gRPC call with `message` and the list of supported tokens.

@@ -4,11 +4,8 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
 from fnmatch import fnmatchcase
-from typing import TypeVar
 
 from kube_ha.control_plane.bill import Bill
-
-ErrorT = TypeVar("ErrorT", bound=Exception)
 
 
 class Kind(StrEnum):
@@ -35,7 +32,7 @@ class Finding:
         return f"{self.kind}{self.text}"
 
 
-def run_checks(
+def run_checks[ErrorT: Exception](
     checks: Mapping[str, Iterable[Finding]], error_type: type[ErrorT], describe_error: Callable[[ErrorT], str]
 ) -> Iterator[Finding]:
     """Yield the results of each check.

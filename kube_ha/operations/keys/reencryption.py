@@ -9,7 +9,7 @@ import json
 from collections.abc import Callable, Sequence
 from functools import partial
 from http import HTTPStatus
-from typing import Final, TypeVar
+from typing import Final
 
 from kube_ha.node.base import waiting
 from kube_ha.node.base.common_objects import read_encrypted, read_order
@@ -32,7 +32,6 @@ POLL_SECONDS: Final = 2.0
 
 Name = tuple[str, str]
 """A Secret's (namespace, name)."""
-ResultT = TypeVar("ResultT")
 
 
 def is_recorded(storage: ClusterStorage, number: int) -> bool:
@@ -89,7 +88,7 @@ def touch(kubectl: Kubectl, page: Sequence[Name]) -> None:
             raise RefusedError("; ".join(failed[:3])) from None
 
 
-def _with_retries(operation: Callable[[], ResultT]) -> ResultT:
+def _with_retries[ResultT](operation: Callable[[], ResultT]) -> ResultT:
     try:
         return waiting.retry_call(operation, RefusedError, lambda _: True, RETRY_SECONDS, POLL_SECONDS)
     except RefusedError as error:

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 
 def storage_class() -> Step:
-    def run(cluster: "Cluster") -> str | None:
+    def run(cluster: Cluster) -> str | None:
         from kube_ha.operations.stack import storage_classes
 
         return storage_classes.ensure_default(cluster)
@@ -22,7 +22,7 @@ def storage_class() -> Step:
 
 
 def load_balancer_tags(tags: str) -> Step:
-    def run(cluster: "Cluster") -> str | None:
+    def run(cluster: Cluster) -> str | None:
         from kube_ha.operations.clouds.aws.load_balancer_tags import apply
 
         with cluster.kubectl() as kubectl:
@@ -33,7 +33,7 @@ def load_balancer_tags(tags: str) -> Step:
 
 
 def volume_tags(parameter: str, tags: str) -> Step:
-    def run(cluster: "Cluster") -> str | None:
+    def run(cluster: Cluster) -> str | None:
         from kube_ha.operations.stack.volume_tags import apply
 
         with cluster.kubectl() as kubectl:
@@ -43,7 +43,7 @@ def volume_tags(parameter: str, tags: str) -> Step:
 
 
 def node_identities(*, is_expected: bool) -> Step:
-    def run(cluster: "Cluster") -> str | None:
+    def run(cluster: Cluster) -> str | None:
         from kube_ha.operations.clouds.azure.node_identities import block
 
         return block(cluster, is_expected=is_expected)
@@ -52,7 +52,7 @@ def node_identities(*, is_expected: bool) -> Step:
 
 
 def node_pools(version: str) -> Step:
-    def run(cluster: "Cluster") -> None:
+    def run(cluster: Cluster) -> None:
         if cluster.settings.cloud is Cloud.AZURE:
             from kube_ha.operations.clouds.azure.node_pools import follow_control_plane
         else:
@@ -63,7 +63,7 @@ def node_pools(version: str) -> Step:
 
 
 def unused_files() -> Step:
-    def run(cluster: "Cluster") -> str | None:
+    def run(cluster: Cluster) -> str | None:
         from kube_ha.operations.clouds.aws import boot_files
 
         return boot_files.clean_up(cluster)
@@ -72,7 +72,7 @@ def unused_files() -> Step:
 
 
 def application_checks(saved: Saved) -> Step:
-    def run(cluster: "Cluster") -> str:
+    def run(cluster: Cluster) -> str:
         from kube_ha.operations.checks import applications
 
         return applications.require_working(cluster)

@@ -1,7 +1,5 @@
 """The rules for a stack on the user's own servers, where the list of hosts determines the topology. Does no I/O."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping
 from ipaddress import IPv4Address

@@ -78,5 +78,5 @@ def passphrase(environ: Mapping[str, str]) -> str | None:
         return environ["PULUMI_CONFIG_PASSPHRASE"]
     try:
         return Path(environ["PULUMI_CONFIG_PASSPHRASE_FILE"]).read_text().strip()
-    except (KeyError, OSError):
+    except KeyError, OSError:
         return None

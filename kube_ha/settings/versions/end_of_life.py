@@ -1,7 +1,5 @@
 """Check for Kubernetes versions near or past their end of life, and for old copies of Debian's programs."""
 
-from __future__ import annotations
-
 from datetime import UTC, date, datetime, timedelta
 from typing import TYPE_CHECKING, Final
 

@@ -1,7 +1,5 @@
 """Choose the Kubernetes versions of the control plane and the workers, and check that a version change is possible."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 

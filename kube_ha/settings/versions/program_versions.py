@@ -4,8 +4,6 @@ A version that a stack does not name follows the installed kube-ha, but never go
 so the same settings and state always give the same versions.
 """
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from dataclasses import replace

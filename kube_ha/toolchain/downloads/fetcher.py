@@ -20,13 +20,11 @@ from functools import cache
 from http import HTTPStatus
 from http.client import HTTPException
 from pathlib import Path
-from typing import IO, Any, Final, TypeVar
+from typing import IO, Any, Final
 
 from kube_ha.toolchain import progress
 from kube_ha.toolchain.downloads import sources
 from kube_ha.toolchain.tools.install_method import InstallMethodError
-
-T = TypeVar("T")
 
 OFFLINE: Final = "KUBE_HA_OFFLINE"
 """Name of the environment variable for offline mode. If it is set, kube-ha treats all official download hosts as
@@ -199,7 +197,7 @@ class Fetcher:
                 raise TransferError(f"the transfer stopped after {file.tell()} of {size} bytes")
         return digest.hexdigest()
 
-    def _with_retries(self, url: str, attempt: Callable[[], T]) -> T:
+    def _with_retries[T](self, url: str, attempt: Callable[[], T]) -> T:
         pauses = iter(PAUSES)
         while True:
             try:

@@ -41,7 +41,7 @@ def python_versions(package: str, fetcher: Fetcher) -> list[str]:
     url = f"{PYTHON_INDEX}/{package}/"
     try:
         listed = json.loads(fetcher.read(url, {"Accept": "application/vnd.pypi.simple.v1+json"}))["versions"]
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         raise InstallMethodError(f"{url} lists no versions as JSON") from None
     return in_order(map(three_numbers, listed))
 

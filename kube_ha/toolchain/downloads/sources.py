@@ -76,7 +76,7 @@ def mirror_login(url: str) -> dict[str, str]:
         login = netrc.netrc(os.environ.get("NETRC")).authenticators(urllib.parse.urlsplit(url).hostname or "")
     except FileNotFoundError:
         return {}
-    except (OSError, netrc.NetrcParseError):
+    except OSError, netrc.NetrcParseError:
         # The parser's message can quote a password.
         raise InstallMethodError("cannot read ~/.netrc. Check its syntax, and that only you can read it") from None
     return {"Authorization": f"Basic {base64.b64encode(f'{login[0]}:{login[2]}'.encode()).decode()}"} if login else {}
@@ -89,7 +89,7 @@ def open_archives() -> list[zipfile.ZipFile]:
             opened.append(_open(path, path.stat().st_mtime_ns))
         except OSError as error:
             raise InstallMethodError(f"{ARCHIVE}={path}: {error.strerror}. Correct the path") from None
-        except (zipfile.BadZipFile, KeyError):
+        except zipfile.BadZipFile, KeyError:
             raise InstallMethodError(
                 f"{ARCHIVE}={path}: this is not a complete archive from `kube-ha archive`. Copy or write it again"
             ) from None

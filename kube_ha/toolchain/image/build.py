@@ -80,7 +80,7 @@ def find_existing_build() -> Artifacts | None:
     token = stage.lookup_only.set(True)
     try:
         return run_stages()
-    except (stage.NotBuiltError, MissingToolError):
+    except stage.NotBuiltError, MissingToolError:
         return None
     finally:
         stage.lookup_only.reset(token)

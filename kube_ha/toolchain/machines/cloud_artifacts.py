@@ -131,7 +131,7 @@ def read_manifest(cloud: str, architecture: str, installer: Installer) -> tuple[
             files
         )
         unreachable = content["unreachable"]
-    except (OSError, ValueError, KeyError, TypeError):
+    except OSError, ValueError, KeyError, TypeError:
         return None
     if not is_current or (unreachable and not installer.substitutes.allowed):
         return None

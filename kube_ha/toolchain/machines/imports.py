@@ -1,13 +1,8 @@
 """Find the source files that a program needs, from its import statements."""
 
 import ast
-import gc
-import threading
 from collections.abc import Iterable, Iterator
 from pathlib import Path
-from typing import Final
-
-PARSING: Final = threading.Lock()
 
 
 def imported_files(entry_points: Iterable[Path], project: Path, *, top_level_only: bool = False) -> set[Path]:
@@ -34,26 +29,10 @@ def imported_files(entry_points: Iterable[Path], project: Path, *, top_level_onl
 
 def imported_names(source: str, *, top_level_only: bool = False) -> Iterator[str]:
     """Yield each name that `source` imports and that may be a module of kube-ha."""
-    tree = parse(source)
+    tree = ast.parse(source)
     for node in tree.body if top_level_only else ast.walk(tree):
         if isinstance(node, ast.Import):
             yield from (alias.name for alias in node.names if alias.name.startswith("kube_ha."))
         elif isinstance(node, ast.ImportFrom) and node.module and node.module.startswith("kube_ha."):
             yield node.module
             yield from (f"{node.module}.{alias.name}" for alias in node.names)
-
-
-def parse(source: str) -> ast.Module:
-    """Parse `source` while the garbage collector is off.
-
-    Before Python 3.11.8, a parse fails if a collection lets a finalizer or another thread parse too (CPython issue
-    106905). Debian 12 has such a version.
-    """
-    with PARSING:
-        was_enabled = gc.isenabled()
-        gc.disable()
-        try:
-            return ast.parse(source)
-        finally:
-            if was_enabled:
-                gc.enable()

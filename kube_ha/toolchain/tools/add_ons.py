@@ -9,8 +9,7 @@ from typing import Final
 from kube_ha.toolchain.tools.tool import DOCKER_HUB, GoModules, ImageFile, ImageFiles, Match, Tool, top_level_binaries
 
 NETWORK_POLICIES: Final = "0.8.0"
-METRICS_SERVER: Final = "0.9.0"
-"""Pinned version of metrics-server: the newest version that Go 1.26.6 can build."""
+METRICS_SERVER: Final = "0.9.2"
 LOCAL_PATH_PROVISIONER: Final = "0.0.37"
 
 POLICY_MODULES: Final = {"nfnetlink_queue": "NETFILTER_NETLINK_QUEUE", "nft_queue": "NFT_QUEUE"}
@@ -34,7 +33,7 @@ NETWORK_POLICIES_IMAGE: Final = ImageFile(
 )
 METRICS_SERVER_IMAGE: Final = ImageFile(
     image=f"registry.k8s.io/metrics-server/metrics-server:v{METRICS_SERVER}",
-    digest="d9862115e7c7881280d3d75ca26bda8ffc0fc213315979575bf23ce9826205c0",
+    digest="4d9d1c00911c693b5c17f5306c76955822a9c4b822ae6e8d37ff6829b5eadbd1",
     path="/metrics-server",
 )
 LOCAL_PATH_IMAGE: Final = ImageFile(

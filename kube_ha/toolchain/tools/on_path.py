@@ -42,7 +42,7 @@ def printed_version(command: list[str]) -> str | None:
     """Run a command and return the version that it prints, or None if it prints no version within 10 s."""
     try:
         result = subprocess.run(command, capture_output=True, text=True, timeout=10, check=False, errors="replace")
-    except (OSError, subprocess.TimeoutExpired):
+    except OSError, subprocess.TimeoutExpired:
         return None
     return extract_version(result.stdout) or extract_version(result.stderr)
 

@@ -48,7 +48,7 @@ class Terminated(BaseException):
 
 
 @contextmanager
-def running(folder: Path, workers: int) -> Iterator["Cluster"]:
+def running(folder: Path, workers: int) -> Iterator[Cluster]:
     """Create the cluster from the resources that the Pulumi program registers, and yield it."""
     registered = stacks.register(STACK, settings_of(STACK, network={"podCidr": "10.244.0.0/14"}))
     (lifecycle,) = of_type(registered, "BucketLifecycleConfiguration").values()

@@ -24,7 +24,7 @@ ROLE: Final = "azure-native:authorization:RoleAssignment"
 
 
 @contextmanager
-def scene(project: Project, settings: Settings) -> Iterator["Aks"]:
+def scene(project: Project, settings: Settings) -> Iterator[Aks]:
     yield Aks(project.folder / "ledger", settings)
 
 

@@ -37,7 +37,7 @@ NOT_ENFORCED: Final = (
 
 
 @contextmanager
-def scene(project: Project, settings: Settings) -> Iterator["Eks"]:
+def scene(project: Project, settings: Settings) -> Iterator[Eks]:
     """Start the emulator, with an existing hosted zone for the workloads."""
     log = project.folder / "emulator.log"
     with emulator(log) as url:

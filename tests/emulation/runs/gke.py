@@ -25,7 +25,7 @@ OFFICE: Final = "192.0.2.0/24"
 
 
 @contextmanager
-def scene(project: Project, settings: Settings) -> Iterator["Gke"]:
+def scene(project: Project, settings: Settings) -> Iterator[Gke]:
     yield Gke(project.folder / "ledger", settings)
 
 

@@ -28,7 +28,7 @@ SLOWER_ETCD: Final = {"heartbeatMs": 100, "electionMs": 1000}
 
 
 @contextmanager
-def scene(project: Project, settings: Settings) -> Iterator["SelfManagedAws"]:
+def scene(project: Project, settings: Settings) -> Iterator[SelfManagedAws]:
     prepare()
     log = project.folder / "emulator.log"
     with emulator(log) as url:

@@ -45,7 +45,7 @@ def answers(address=ADDRESS):
                 connection.sock.settimeout(HANG_SECONDS)
                 connection.request("GET", "/")
                 return connection.getresponse().read().decode() == objects.PAGE
-            except (OSError, http.client.HTTPException):
+            except OSError, http.client.HTTPException:
                 return False
 
     return netns.run_inside(PREFIX, request)

@@ -21,7 +21,7 @@ class ApiHandler(BaseHTTPRequestHandler):
     """Request handler that serves /readyz and requires a client certificate for all other paths."""
 
     protocol_version = "HTTP/1.1"
-    server: "Node"
+    server: Node
 
     def do_GET(self) -> None:
         if self.path.startswith("/readyz"):

@@ -42,7 +42,7 @@ class FakeApi:
         self._tls = self._credentials()
 
     @contextmanager
-    def running(self) -> Iterator["FakeApi"]:
+    def running(self) -> Iterator[FakeApi]:
         thread = threading.Thread(target=self._loop.run_forever, daemon=True)
         thread.start()
         self._do(self._listen())

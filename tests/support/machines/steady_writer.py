@@ -47,7 +47,7 @@ class Writer:
         self.failed: list[str] = []
         self.failed_at: list[float] = []
 
-    def __enter__(self) -> "Writer":
+    def __enter__(self) -> Writer:
         self._started_at = time.monotonic()
         self._thread.start()
         return self

@@ -47,7 +47,7 @@ Log = tuple[Configuration | Write, ...]
 class Disk:
     """A fake `joining.Disk`. The machine may crash at any operation."""
 
-    world: "World"
+    world: World
     owner: str
     logs: dict[Data, Log] = field(default_factory=dict)
     nonces: dict[Data, str] = field(default_factory=dict)
@@ -84,7 +84,7 @@ class Disk:
 class StoreView:
     """A fake `lock.Store`: the object store as seen from one machine."""
 
-    world: "World"
+    world: World
     owner: str
 
     def get(self, key: str) -> tuple[bytes, str]:
@@ -117,7 +117,7 @@ class StoreView:
 class Etcd:
     """A fake `joining.Cluster`: etcd on one machine."""
 
-    world: "World"
+    world: World
     owner: str
     generation: int = 0
     """Generation of the last quorum that responded. Membership changes go to that quorum."""

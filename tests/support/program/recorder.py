@@ -15,6 +15,7 @@ from pulumi.runtime.mocks import MockMonitor, MockResourceArgs, Mocks, set_mocks
 from pulumi.runtime.proto import resource_pb2, source_pb2
 from pulumi.runtime.rpc import _special_secret_sig, _special_sig_key
 
+from kube_ha.pulumi_sdk import set_root_resource
 from kube_ha.testing.running import ignore_copies_of_error
 from tests.support.agent.cas import ca_secret, public_key
 
@@ -138,6 +139,8 @@ def build(
     loop = asyncio.new_event_loop()
     asyncio.set_event_loop(loop)
     try:
+        # Otherwise the SDK keeps the root resource of an earlier test.
+        set_root_resource(None)
         set_mocks(mocks, project="kube-ha", stack=stack, preview=preview, monitor=recorder)
 
         with without_unused_sdk_work():
@@ -147,7 +150,6 @@ def build(
         raise
     finally:
         loop.close()
-    # The root stack resource is registered only if the loop runs long enough, so leave it out.
     return [resource for resource in recorder.registrations if resource.type != "pulumi:pulumi:Stack"]
 
 

@@ -63,7 +63,9 @@ def write(disk):
         # The cache and the environment contain absolute paths. One `cp` keeps the hard links between them.
         tools = [path for path in cache.root().iterdir() if path.name not in ("go", "guest", "stock", "images")]
         environment = Path(sys.prefix).resolve()
-        python = [environment, *([] if sys.base_prefix == "/usr" else [Path(sys.base_prefix)])]
+        # Tools that install Python may reach it through a symbolic link.
+        base = {Path(sys.base_prefix), Path(sys.base_prefix).resolve()} - {Path("/usr")}
+        python = [environment, *base]
         subprocess.run(["cp", "--archive", "--parents", *tools, *python, root], cwd="/", check=True)
         for folder in {parent for path in python for parent in path.parents}:
             inside(root, folder).chmod(0o755)

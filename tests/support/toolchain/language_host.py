@@ -56,7 +56,7 @@ class Project:
         }
 
     @classmethod
-    def begun(cls, folder: Path) -> "Project":
+    def begun(cls, folder: Path) -> Project:
         """Create a project with a configured stack."""
         project = cls(folder)
         (folder / "state").mkdir()

@@ -94,9 +94,7 @@ def test_generic_component_accepts_an_inherited_provider_and_outputs_on_eks():
 
 def test_all_resources_descend_from_the_component_without_a_provider_on_eks():
     registered = register(lambda: EksControlPlane("shop", scenario="development", region="eu-west-1"))
-    roots = [
-        resource.type for resource in registered if "kube-ha:" not in resource.parent and "aws:" not in resource.parent
-    ]
+    roots = [resource.type for resource in registered if "::pulumi:pulumi:Stack::" in resource.parent]
     assert roots == ["kube-ha:index:EksControlPlane"]
 
 

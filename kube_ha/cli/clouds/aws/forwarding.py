@@ -13,7 +13,7 @@ from kube_ha.operations.clouds.aws.session import explain_errors
 TARGETS: Final = "aws:lb/targetGroup:TargetGroup"
 
 
-def for_stack(engine: Engine, host: str, port: int) -> "SessionManager":
+def for_stack(engine: Engine, host: str, port: int) -> SessionManager:
     return SessionManager(session.for_stack(engine), engine.cluster, plugin.require(), (host, port))
 
 

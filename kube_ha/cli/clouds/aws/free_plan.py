@@ -36,5 +36,5 @@ def is_free(aws: Aws) -> bool:
     """
     try:
         return bool(aws.client("freetier").get_account_plan_state()["accountPlanType"] == "FREE")
-    except (BotoCoreError, ClientError):
+    except BotoCoreError, ClientError:
         return False

@@ -76,7 +76,7 @@ class LocalCommands(CloudCommands):
 
         return nullcontext(run)
 
-    def reserved_addresses(self, engine: Engine, settings: "Settings") -> Mapping[str, str]:
+    def reserved_addresses(self, engine: Engine, settings: Settings) -> Mapping[str, str]:
         from kube_ha.components.local.self_managed import addresses  # noqa: PLC0415 - `status` does not need it
 
         return addresses.plan(settings.network.cidr, settings.topology).machines

@@ -39,7 +39,7 @@ class FileClient:
     def write(self, open_source: Callable[[], IO[bytes]]) -> tuple[str, int]:
         """Return a new file's name and size once a majority has the file on disk. Slower hosts finish afterwards."""
         with open_source() as source:
-            digest = hashlib.file_digest(source, "sha256").hexdigest()  # type: ignore[arg-type]
+            digest = hashlib.file_digest(source, "sha256").hexdigest()  # type: ignore[call-overload]
             size = source.seek(0, 2)
         name, addresses = f"{digest}-{secrets.token_hex(4)}", self._addresses()
         pool = ThreadPoolExecutor(len(addresses))

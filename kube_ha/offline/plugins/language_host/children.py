@@ -107,7 +107,7 @@ class Children:
             child.kill()
 
 
-def pump(name: Stream, source: IO[bytes], lines: "queue.Queue[tuple[Stream, bytes]]") -> None:
+def pump(name: Stream, source: IO[bytes], lines: queue.Queue[tuple[Stream, bytes]]) -> None:
     """Copy lines from a pipe to a queue. An empty line marks the end of the pipe."""
     for line in source:
         lines.put((name, line))

@@ -5,7 +5,7 @@ from base64 import b64decode, b64encode
 from datetime import UTC, datetime, timedelta
 from hashlib import md5, sha1, sha256
 from ipaddress import ip_address
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
@@ -15,7 +15,6 @@ from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID, ObjectIdentifier
 from kube_ha.offline.plugins.mock_provider import Kind, Properties
 
 Key = ec.EllipticCurvePrivateKey | rsa.RSAPrivateKey
-Builder = TypeVar("Builder", x509.CertificateBuilder, x509.CertificateSigningRequestBuilder)
 
 CURVES: Final[dict[str, ec.EllipticCurve]] = {"P256": ec.SECP256R1(), "P384": ec.SECP384R1(), "P521": ec.SECP521R1()}
 
@@ -112,7 +111,9 @@ def subject(inputs: Properties) -> x509.Name:
     return x509.Name([x509.NameAttribute(oid, fields[name]) for name, oid in SUBJECT.items() if name in fields])
 
 
-def with_alternative_names(builder: Builder, inputs: Properties) -> Builder:
+def with_alternative_names[Builder: (x509.CertificateBuilder, x509.CertificateSigningRequestBuilder)](
+    builder: Builder, inputs: Properties
+) -> Builder:
     names: list[x509.GeneralName] = [x509.DNSName(name) for name in inputs.get("dnsNames") or []]
     names += [x509.IPAddress(ip_address(address)) for address in inputs.get("ipAddresses") or []]
     return builder.add_extension(x509.SubjectAlternativeName(names), critical=False) if names else builder

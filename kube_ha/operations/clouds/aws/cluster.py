@@ -18,7 +18,7 @@ def require_same_cloud(cluster: Cluster) -> None:
         raise UnreachableError("the AWS provider is a mock, and AWS_ENDPOINT_URL does not name its emulator")
 
 
-def open_session(cluster: Cluster) -> "Aws":
+def open_session(cluster: Cluster) -> Aws:
     require_same_cloud(cluster)
     from kube_ha.operations.clouds.aws.session import Aws
 

@@ -34,7 +34,7 @@ class SessionManager:
     def __init__(self, aws: Aws, stack: str, program: Path, target: tuple[str, int]) -> None:
         self.aws, self.stack, self.program, self.target = aws, stack, program, target
 
-    def open(self, port: int, *, avoid: str) -> "PluginSession":
+    def open(self, port: int, *, avoid: str) -> PluginSession:
         with explain_errors(self.aws.profile):
             machines = self.machines()
             via = next((machine for machine in machines if machine != avoid), machines[0])
@@ -90,7 +90,8 @@ class PluginSession:
         response = self._ssm.start_session(**request)
         self._id = response["SessionId"]
         token = json.dumps({name: response[name] for name in ("SessionId", "TokenValue", "StreamUrl")})
-        command = [program, TOKEN, aws.region, "StartSession", "", json.dumps(request), self._ssm.meta.endpoint_url]
+        endpoint = str(self._ssm.meta.endpoint_url)
+        command = [str(program), TOKEN, aws.region, "StartSession", "", json.dumps(request), endpoint]
         self._output: IO[str] = tempfile.TemporaryFile("w+")  # noqa: SIM115 - closed with the session
         self._process = subprocess.Popen(
             command,

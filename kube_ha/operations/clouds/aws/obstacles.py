@@ -59,13 +59,13 @@ def remove_logs(client: Callable[[str], Any], stack: str, keep: Sequence[str] = 
                 logs.delete_log_group(logGroupName=group)
 
 
-def unprotect_balancer(aws: "Aws", outputs: Mapping[str, Any]) -> None:
+def unprotect_balancer(aws: Aws, outputs: Mapping[str, Any]) -> None:
     off = [{"Key": "deletion_protection.enabled", "Value": "false"}]
     aws.client("elbv2").modify_load_balancer_attributes(LoadBalancerArn=outputs["arn"], Attributes=off)
 
 
 @contextmanager
-def session_for(cluster: "Cluster") -> Iterator["Aws"]:
+def session_for(cluster: Cluster) -> Iterator[Aws]:
     from kube_ha.operations.clouds.aws.cluster import open_session  # noqa: PLC0415 - slow, and rarely needed
     from kube_ha.operations.clouds.aws.session import explain_errors  # noqa: PLC0415 - as above
 
@@ -73,7 +73,7 @@ def session_for(cluster: "Cluster") -> Iterator["Aws"]:
         yield open_session(cluster)
 
 
-def unlock_removed_balancers(cluster: "Cluster") -> None:
+def unlock_removed_balancers(cluster: Cluster) -> None:
     """Turn off the deletion protection of the load balancers that this update deletes or replaces."""
     balancers = [resource for resource in cluster.resources if resource["type"] == BALANCER]
     for resource in removed_balancers(cluster.settings, cluster.name, balancers):
@@ -86,7 +86,7 @@ def unlock_removed_balancers(cluster: "Cluster") -> None:
             warn(f"could not turn off the deletion protection of load balancer {resource_name(resource)}: {error}")
 
 
-def remove_old_logs(cluster: "Cluster", account: str, *, has_metrics: bool) -> None:
+def remove_old_logs(cluster: Cluster, account: str, *, has_metrics: bool) -> None:
     """Delete the log groups that a deleted EKS cluster left under the names that the new cluster needs."""
     keep = [resource["outputs"]["name"] for resource in cluster.resources if resource["type"] == LOGS]
     if not has_metrics:

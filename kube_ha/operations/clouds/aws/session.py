@@ -108,7 +108,7 @@ def explain_errors(profile: str | None) -> Iterator[None]:
     login = f"aws sso login{f' --profile {profile}' if profile else ''}"
     try:
         yield
-    except (NoCredentialsError, PartialCredentialsError):
+    except NoCredentialsError, PartialCredentialsError:
         raise RefusedError(
             f"no AWS credentials found. Log in with `{login}` or `aws configure`, or select a profile with"
             " AWS_PROFILE or with aws:profile in the stack file"

@@ -116,7 +116,7 @@ class Google:
         """
         try:
             address = str(self.request("openidconnect", "userinfo")["email"])
-        except (ApiError, RefusedError, KeyError):
+        except ApiError, RefusedError, KeyError:
             return "user:<address>"
         return f"{'serviceAccount' if address.endswith('.gserviceaccount.com') else 'user'}:{address}"
 

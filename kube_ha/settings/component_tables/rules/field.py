@@ -19,18 +19,18 @@ class Field:
     value: Any
     path: tuple[str | int, ...] = ()
 
-    def __getitem__(self, name: str) -> "Field":
+    def __getitem__(self, name: str) -> Field:
         self.require(self.value is None or isinstance(self.value, Mapping), "must be a map")
         return Field((self.value or {}).get(name), (*self.path, name))
 
-    def __iter__(self) -> Iterator["Field"]:
+    def __iter__(self) -> Iterator[Field]:
         self.require(self.value is None or isinstance(self.value, list | tuple), "must be a list")
         return (Field(item, (*self.path, index)) for index, item in enumerate(self.value or ()))
 
     def __bool__(self) -> bool:
         return bool(self.value)
 
-    def entries(self) -> Iterator[tuple[str, "Field"]]:
+    def entries(self) -> Iterator[tuple[str, Field]]:
         return ((name, self[name]) for name in self.value or ())
 
     @property
@@ -46,7 +46,7 @@ class Field:
         if not condition:
             raise ValueError(f"the field {dotted(self.path)} {rule}")
 
-    def required(self) -> "Field":
+    def required(self) -> Field:
         self.require(self.value, "is required")
         return self
 

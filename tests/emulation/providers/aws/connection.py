@@ -44,7 +44,7 @@ class Aws:
         self._clients: dict[str, Any] = {}
         self._regions = {region: self}
 
-    def in_region(self, region: str | None) -> "Aws":
+    def in_region(self, region: str | None) -> Aws:
         """Return the clients for a resource's own `region` argument, or these clients if it has none."""
         with self._lock:
             if region and region not in self._regions:

@@ -31,12 +31,12 @@ class Scalar:
 
 @dataclass(frozen=True)
 class Array:
-    item: "Type"
+    item: Type
 
 
 @dataclass(frozen=True)
 class Map:
-    value: "Type"
+    value: Type
 
 
 @dataclass(frozen=True)
@@ -45,7 +45,7 @@ class Object:
     """SDK classes. There are several if a discriminator selects the type."""
 
     @property
-    def properties(self) -> Mapping[str, "Type"]:
+    def properties(self) -> Mapping[str, Type]:
         return {name: type_ for variant in self.variants for name, type_ in properties_of(variant).items()}
 
 

@@ -30,7 +30,7 @@ class Property:
     secret: bool = False
     recomputed_by: Sequence[str] = ()
     """Inputs whose change makes this output unknown in the preview of an update. `*` stands for every input."""
-    members: Mapping[str, "Property"] = field(default_factory=dict)
+    members: Mapping[str, Property] = field(default_factory=dict)
     """Properties of the object, or of each item. Empty for a block that no stack sets."""
 
 

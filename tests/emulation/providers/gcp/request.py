@@ -90,7 +90,7 @@ class RequestMapping:
         filled = {name: template.format_map(TemplateValues(known)) for name, template in self.parameters.items()}
         return {name: UNKNOWN if UNKNOWN in value else value for name, value in filled.items()}
 
-    def fill(self, body: "Body", properties: Properties, at: Place, path: str) -> None:
+    def fill(self, body: Body, properties: Properties, at: Place, path: str) -> None:
         """Copy properties into the request body recursively, at their mapped paths."""
         for name, value in properties.items():
             origin_path = f"{path}.{name}" if path else name
@@ -99,7 +99,7 @@ class RequestMapping:
             convert = destination.convert if destination and value != UNKNOWN else None
             self.put(body, convert(value) if convert else value, place, origin_path, mapped=convert is None)
 
-    def put(self, body: "Body", value: Any, place: Place, origin_path: str, *, mapped: bool = True) -> None:
+    def put(self, body: Body, value: Any, place: Place, origin_path: str, *, mapped: bool = True) -> None:
         if mapped and isinstance(value, dict):
             if place:
                 body.put(place, {}, origin_path)

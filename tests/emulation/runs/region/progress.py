@@ -37,6 +37,6 @@ def status(machine: Machine) -> str:
     try:
         with urllib.request.urlopen(f"http://{machine.instance.address}:{AGENT_PORT}/status", timeout=1) as response:
             report: Mapping[str, Any] = json.load(response)
-    except (OSError, ValueError, http.client.HTTPException):
+    except OSError, ValueError, http.client.HTTPException:
         return "boots"
     return f"{report['phase']}: {report['message']}"

@@ -121,10 +121,10 @@ def test_launcher_starts_make_only_for_an_outdated_environment(tmp_path: Path) -
     ):
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(ROOT / name, tmp_path / name)
-    pip = tmp_path / ".venv/lib/python3.11/site-packages/pip/__init__.py"
+    pip = tmp_path / ".venv/lib/python3.15/site-packages/pip/__init__.py"
     pip.parent.mkdir(parents=True)
     pip.touch()
-    for name, script in ((".venv/bin/python", "echo Python 3.11.2"), ("fake/make", "echo make >&2")):
+    for name, script in ((".venv/bin/python", "echo Python 3.15.1"), ("fake/make", "echo make >&2")):
         (tmp_path / name).parent.mkdir()
         (tmp_path / name).write_text(f"#!/bin/sh\n{script}\n")
         (tmp_path / name).chmod(0o755)

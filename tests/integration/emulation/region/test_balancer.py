@@ -64,7 +64,7 @@ def works(connection):
     try:
         connection.request("GET", "/")
         return connection.getresponse().read() == b""
-    except (OSError, http.client.HTTPException):
+    except OSError, http.client.HTTPException:
         return False
 
 

@@ -31,7 +31,7 @@ def encoded(content: dict[str, Any]) -> bytes:
 class Storage(BaseHTTPRequestHandler):
     """Handler of the registry and its storage. Manifests need a token, and layers are public."""
 
-    server: "Hub"
+    server: Hub
 
     def do_GET(self) -> None:
         self.server.asked.append((self.path, dict(self.headers)))

@@ -23,8 +23,8 @@ def test_environment_without_pip_is_recreated_and_a_usable_one_is_kept(tmp_path)
 
 
 def test_old_python_error_explains_how_to_choose_another(tmp_path, monkeypatch):
-    monkeypatch.setattr(sys, "version_info", (3, 9, 6))
-    assert "make PYTHON=python3.12" in python_environment.ensure(tmp_path / ".venv")
+    monkeypatch.setattr(sys, "version_info", (3, 14, 8))
+    assert "make environment PYTHON=" in python_environment.ensure(tmp_path / ".venv")
     assert not (tmp_path / ".venv").exists()
 
 
@@ -38,3 +38,16 @@ def test_make_does_not_trust_the_stamp_of_a_broken_environment(tmp_path):
         ["make", "--dry-run", "up"], cwd=tmp_path, capture_output=True, text=True, check=True
     ).stdout
     assert planned.index("workstation_check") < planned.index("python_environment.py") < planned.index("pip install")
+
+
+def test_make_finds_the_python_that_uv_installed_outside_path(tmp_path):
+    shutil.copy(REPOSITORY / "Makefile", tmp_path)
+    for name in ("requirements.lock", "requirements-dev.lock", ".local/bin/python3.15"):
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).touch()
+    (tmp_path / "bin").mkdir()
+    for name in ("cat", "cksum", "cut", "id"):
+        (tmp_path / "bin" / name).symlink_to(shutil.which(name))
+    env = {"PATH": str(tmp_path / "bin"), "HOME": str(tmp_path)}
+    planned = subprocess.check_output([shutil.which("make"), "-n", "environment"], cwd=tmp_path, env=env, text=True)
+    assert f"{tmp_path}/.local/bin/python3.15 -I kube_ha/toolchain/python_environment.py" in planned

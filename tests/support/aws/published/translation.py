@@ -10,7 +10,7 @@ from tests.support.aws.published.recorded_resources import RecordedResource
 from tests.support.aws.published.schemas import Schema, resolved, schema_of
 
 
-def translate(asked: RecordedResource, region: str) -> "Translation":
+def translate(asked: RecordedResource, region: str) -> Translation:
     """Translate a resource to its CloudFormation form."""
     spelling = Translation(COUNTERPARTS.get(asked.type))
     given = {**asked.inputs, "tags": asked.tags} if asked.tags else dict(asked.inputs)

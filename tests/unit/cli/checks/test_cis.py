@@ -157,7 +157,7 @@ def fits(rule: SettingRule, value: object) -> bool:
     """Return whether the value has a type that the rule can evaluate."""
     try:
         rule.requirement.holds(value)
-    except (TypeError, ValueError, AttributeError):
+    except TypeError, ValueError, AttributeError:
         return False
     return True
 

@@ -17,7 +17,7 @@ from tests.support.agent.fixtures import idle_member
 
 def write_leaf(root: Path, place: str, issuer: KeyPair, age: timedelta) -> None:
     """Write a leaf certificate of this age, with its key in the same file as the kubelet stores it."""
-    leaf = issue(issuer, Request(common_name="leaf"), datetime.now(UTC) - age)
+    leaf = issue(issuer, Request(common_name="leaf", client=True), datetime.now(UTC) - age)
     path = root / place
     path.parent.mkdir(parents=True, exist_ok=True)
     path.write_bytes(leaf.certificate + leaf.key)

@@ -1,6 +1,7 @@
 """Workers that stay unready are replaced one at a time. None is replaced while many are unready."""
 
 from datetime import UTC, datetime, timedelta
+from types import SimpleNamespace
 from typing import Any
 from unittest import mock
 
@@ -91,7 +92,7 @@ def test_worker_that_waits_for_a_custom_network_plugin_is_not_replaced(
 def test_a_node_cannot_have_another_instance_terminated() -> None:
     liar = node("a", unready=900, providerID="aws:///eu-west-1a/i-victim")
     liar["status"]["conditions"][0]["lastTransitionTime"] = "2020-01-01T00:00:00Z"
-    context = mock.Mock(cloud=mock.Mock(spec=["replace_worker", "find_machines"]), watched_nodes=None)
+    context = mock.Mock(cloud=SimpleNamespace(replace_worker=mock.Mock()), watched_nodes=None)
     context.machine.name = "master-1"
     context.cloud.find_machines = lambda _: {"a": KnownMachine("i-a", frozenset(), is_worker=True)}
     with (

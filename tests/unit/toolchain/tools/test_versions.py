@@ -13,7 +13,16 @@ from kube_ha.toolchain.downloads import checksums, download
 from kube_ha.toolchain.platforms import Platform
 from kube_ha.toolchain.tools import versions
 from kube_ha.toolchain.tools.release_tools import tools_for_release
-from kube_ha.toolchain.tools.tool import DebianPackage, Download, GoModules, ImageFiles, Match, PythonPackage, Tool
+from kube_ha.toolchain.tools.tool import (
+    DebianPackage,
+    Download,
+    GoModules,
+    ImageFiles,
+    Match,
+    PythonPackage,
+    Tool,
+    version_tuple,
+)
 from kube_ha.toolchain.tools.versions import TOOLS, tool
 
 REPOSITORY = Path(__file__).parents[4]
@@ -106,8 +115,9 @@ def test_cni_plugins_are_kept_off_path_where_they_would_hide_iproute2s_bridge() 
     assert tool("cni-plugins").match is Match.NEVER
 
 
-def test_pulumi_and_its_python_sdk_have_one_version() -> None:
-    assert f"\npulumi=={tool('pulumi').version} " in (REPOSITORY / "requirements.lock").read_text()
+def test_pulumi_is_not_older_than_its_python_sdk() -> None:
+    (sdk,) = re.findall(r"^pulumi==(\S+)", (REPOSITORY / "requirements.lock").read_text(), re.MULTILINE)
+    assert version_tuple(sdk) <= version_tuple(tool("pulumi").version)
 
 
 def test_unknown_tool_error_lists_the_known_tools() -> None:

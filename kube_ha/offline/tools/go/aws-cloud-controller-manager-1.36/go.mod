@@ -1,6 +1,6 @@
 module kube-ha/toolchain/aws-cloud-controller-manager
 
-go 1.26.0
+go 1.27.0
 
 require k8s.io/cloud-provider-aws v1.36.1
 

@@ -1,6 +1,6 @@
 module kube-ha/toolchain/cni-plugins
 
-go 1.26.0
+go 1.27.0
 
 require github.com/containernetworking/plugins v1.9.1
 

@@ -1,6 +1,6 @@
 module kube-ha/toolchain/containerd
 
-go 1.26.6
+go 1.27.0
 
 require github.com/containerd/containerd/v2 v2.4.3
 

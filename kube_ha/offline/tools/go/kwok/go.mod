@@ -1,6 +1,6 @@
 module kube-ha/toolchain/kwok
 
-go 1.26.6
+go 1.27.0
 
 require sigs.k8s.io/kwok v0.8.0
 

@@ -1,6 +1,6 @@
 module kube-ha/toolchain/runc
 
-go 1.26.0
+go 1.27.0
 
 require github.com/opencontainers/runc v1.5.4
 

@@ -1,12 +1,10 @@
 """Decorators that patch moto's classes by method name. They fail if a new moto version makes a patch obsolete."""
 
 from collections.abc import Callable
-from typing import Any, TypeVar
-
-Method = TypeVar("Method", bound=Callable[..., Any])
+from typing import Any
 
 
-def replace_method(owner: type, *, is_property: bool = False) -> Callable[[Method], Method]:
+def replace_method[Method: Callable[..., Any]](owner: type, *, is_property: bool = False) -> Callable[[Method], Method]:
     """Replace the method of `owner` that has the same name as the decorated function."""
 
     def decorate(method: Method) -> Method:
@@ -21,7 +19,7 @@ def replace_method(owner: type, *, is_property: bool = False) -> Callable[[Metho
     return decorate
 
 
-def add_method(owner: type) -> Callable[[Method], Method]:
+def add_method[Method: Callable[..., Any]](owner: type) -> Callable[[Method], Method]:
 
     def decorate(method: Method) -> Method:
         name = method.__name__
