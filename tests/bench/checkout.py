@@ -17,7 +17,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import IO, Final
 
-from kube_ha.local.linux import processes
+from kube_ha.local.linux import pidfd, processes
 from kube_ha.local.linux.commands import CommandError, run
 from kube_ha.node.base.waiting import wait_until_empty
 from kube_ha.operations.base.refused import RefusedError
@@ -172,7 +172,7 @@ def copy_lines(command: list[str], pipe: IO[str], started: float, log: Path, lin
 
 def wait_for_exit(process: subprocess.Popen[str], gives_up: Callable[[], bool]) -> int | None:
     """Return the exit code as soon as there is one. `Popen.wait` with a timeout would notice it up to 50 ms late."""
-    descriptor = os.pidfd_open(process.pid)
+    descriptor = pidfd.open_process(process.pid)
     try:
         while not select.select([descriptor], [], [], 1)[0]:
             if gives_up():

@@ -3,11 +3,12 @@
 import contextlib
 import os
 import select
-import signal
 from collections.abc import Iterator
 from pathlib import Path
 
 from pydantic import BaseModel, ConfigDict
+
+from kube_ha.local.linux.pidfd import open_process, send_signal
 
 POWER_OFF_SIGNAL = 38
 """SIGRTMIN+4, which makes systemd as PID 1 shut down cleanly (systemd(1), SIGNALS).
@@ -32,7 +33,7 @@ class Process(BaseModel):
         with self._pidfd() as pidfd:
             if pidfd is not None:
                 with contextlib.suppress(ProcessLookupError):
-                    signal.pidfd_send_signal(pidfd, number)
+                    send_signal(pidfd, number)
 
     def wait(self, seconds: float, wake: int | None = None) -> bool:
         """Wait up to `seconds` for the process to exit, and return whether it exited.
@@ -56,7 +57,7 @@ class Process(BaseModel):
     @contextlib.contextmanager
     def _pidfd(self) -> Iterator[int | None]:
         try:
-            pidfd = os.pidfd_open(self.pid)
+            pidfd = open_process(self.pid)
         except ProcessLookupError:
             yield None
             return
