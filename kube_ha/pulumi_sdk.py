@@ -23,6 +23,10 @@ except ImportError as error:
         f" `pip install 'pulumi>={TESTED[0]},<={TESTED[1]}'`"
     ) from None
 
+# From 3.279, the CLI's launcher catches this class without checking that the SDK has it. With an older SDK, every error
+# of a program would end in an AttributeError and a traceback.
+vars(pulumi.runtime.settings).setdefault("_ErrorAlreadyReported", type("_ErrorAlreadyReported", (Exception,), {}))
+
 __all__ = [
     "CONFIG",
     "DependencyResource",

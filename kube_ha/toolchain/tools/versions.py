@@ -138,6 +138,7 @@ TOOLS: Final[tuple[Tool, ...]] = (
         required_siblings=("pulumi-language-python",),
         install_methods=PULUMI_INSTALL_METHODS,
     ),
+    # Only tests need this tool. With internet access, Pulumi downloads it by itself.
     Tool(
         name="pulumi-language-yaml",
         version="1.41.1",
@@ -145,9 +146,6 @@ TOOLS: Final[tuple[Tool, ...]] = (
         match=Match.ANY,
         version_args=("-version",),
         install_methods=(
-            Download(
-                url=PULUMI_ARCHIVE.replace("{version}", PULUMI), members=("pulumi/pulumi-language-yaml",), strip=1
-            ),
             GoModules(
                 module="pulumi-yaml",
                 packages={"pulumi-language-yaml": "github.com/pulumi/pulumi-yaml/cmd/pulumi-language-yaml"},
