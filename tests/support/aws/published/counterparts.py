@@ -169,7 +169,10 @@ COUNTERPARTS = {
     "s3:BucketOwnershipControls": Counterpart(BUCKET, "OwnershipControls", {"rule": "OwnershipControls.Rules"}),
     "s3:BucketPolicy": Counterpart("AWS::S3::BucketPolicy", spelt={"policy": "PolicyDocument"}),
     "s3:BucketPublicAccessBlock": Counterpart(BUCKET, "PublicAccessBlockConfiguration"),
-    "s3:BucketReplicationConfig": Counterpart(BUCKET, "ReplicationConfiguration"),
+    # In Pulumi, versioning is a resource of its own. test_backup_copy.py checks that the replication waits for it.
+    "s3:BucketReplicationConfig": Counterpart(
+        BUCKET, "ReplicationConfiguration", added={"VersioningConfiguration.Status": "Enabled"}
+    ),
     "s3:BucketServerSideEncryptionConfiguration": Counterpart(
         BUCKET,
         "BucketEncryption",

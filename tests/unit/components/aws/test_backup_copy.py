@@ -102,3 +102,12 @@ def test_alarm_and_lifecycle_follow_the_schedule(interval: str, keep: str, perio
     assert (alarm["period"], alarm["evaluationPeriods"]) == (period, 1)
     rule = only(found, "BucketLifecycleConfiguration").inputs["rules"][0]
     assert rule["noncurrentVersionExpiration"]["noncurrentDays"] == days
+
+
+def test_replication_waits_for_versioning_on_both_buckets() -> None:
+    dependencies = only(copied("dev-aws"), "BucketReplicationConfig").dependencies
+    versioning = of_type(copied("dev-aws"), "BucketVersioning")
+    assert [resource.inputs["versioningConfiguration"] for resource in versioning.values()] == [
+        {"status": "Enabled"}
+    ] * 2
+    assert {urn.rpartition("::")[2] for urn in dependencies if ":BucketVersioning::" in urn} == versioning.keys()
