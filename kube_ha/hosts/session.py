@@ -1,5 +1,6 @@
 """Send requests to a host's `Control` (`node/hosts/control.py`), and use the embedded store through any host."""
 
+import builtins
 import json
 import subprocess
 import tempfile
@@ -163,7 +164,7 @@ class RemoteStore:
     def delete(self, key: str) -> None:
         self.call("delete", key=key)
 
-    def list(self, prefix: str) -> list[StoredObject]:
+    def list(self, prefix: str) -> builtins.list[StoredObject]:
         return [StoredObject(**entry) for entry in self.call("list_objects", prefix=prefix)]
 
     def download(self, key: str, path: str) -> None:

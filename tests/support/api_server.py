@@ -17,6 +17,7 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
 from kube_ha.node.backup.throwaway import free_ports
+from kube_ha.node.base import cluster_ca
 from kube_ha.node.base.step import Context
 from kube_ha.node.keys.certificates import Request, issue, parse_ca
 from kube_ha.node.keys.master_keys import PKI
@@ -63,7 +64,7 @@ class ApiServer:
 
 
 def admin_tls(folder: Path) -> ssl.SSLContext:
-    tls = ssl.create_default_context(cafile=folder / "ca.crt")
+    tls = cluster_ca.tls_context(folder / "ca.crt")
     tls.load_cert_chain(folder / "admin.crt", folder / "admin.key")
     return tls
 

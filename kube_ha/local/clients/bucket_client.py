@@ -1,5 +1,6 @@
 """Access a local stack's bucket from the host, through the API of the daemon that runs the local cloud."""
 
+import builtins
 import json
 import shutil
 from collections.abc import Mapping
@@ -19,7 +20,7 @@ class BucketClient:
         self._client = client
         self._path = f"/v1/stacks/{quote(stack, safe='')}/buckets/{quote(bucket, safe='')}/objects"
 
-    def list(self, prefix: str) -> list[dict[str, Any]]:
+    def list(self, prefix: str) -> builtins.list[dict[str, Any]]:
         """Return `key`, `size`, `etag` and `modified` of each object under `prefix`, sorted by key."""
         return list(json.loads(self._call("GET", f"{self._path}?prefix={quote(prefix, safe='')}")[0]))
 

@@ -5,6 +5,7 @@ file is replaced atomically, so a reader sees either the old or the new object. 
 file.
 """
 
+import builtins
 import hashlib
 import os
 import secrets
@@ -77,7 +78,7 @@ class Bucket:
         self._entries = {entry.key: entry for entry in loaded}
         self._remove_unreferenced()
 
-    def list(self, prefix: str = "") -> list[Entry]:
+    def list(self, prefix: str = "") -> builtins.list[Entry]:
         with self._lock:
             return sorted((e for key, e in self._entries.items() if key.startswith(prefix)), key=lambda e: e.key)
 

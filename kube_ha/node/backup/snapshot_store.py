@@ -1,5 +1,6 @@
 """Lists, uploads and prunes snapshots in the object store."""
 
+import builtins
 from dataclasses import replace
 from pathlib import Path
 from typing import Protocol
@@ -31,7 +32,7 @@ class Objects(Protocol):
 
     def delete(self, key: str) -> None: ...
 
-    def list(self, prefix: str) -> list[StoredObject]: ...
+    def list(self, prefix: str) -> builtins.list[StoredObject]: ...
 
 
 class Uploads(Objects, Protocol):

@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Final
 
 from kube_ha.node.backup.snapshot_file import LOW_PRIORITY, TookTooLongError, raise_if_machine_fault, timeout_for_size
+from kube_ha.node.base import cluster_ca
 from kube_ha.node.base.files import write
 from kube_ha.node.keys.certificates import KeyPair, Request, issue
 from kube_ha.node.kubernetes.api.kubectl import Kubectl, KubectlError, ReadError
@@ -80,7 +81,7 @@ def open_snapshot(kit: ControlPlaneInputs, snapshot: Path, folder: Path) -> Iter
 
 def connect(kit: ControlPlaneInputs, folder: Path, port: int) -> Kubectl:
     def tls() -> ssl.SSLContext:
-        context = ssl.create_default_context(cafile=folder / "kubernetes-ca.crt")
+        context = cluster_ca.tls_context(folder / "kubernetes-ca.crt")
         context.load_cert_chain(folder / "client.crt", folder / "client.key")
         return context
 

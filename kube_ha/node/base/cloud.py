@@ -1,5 +1,6 @@
 """The interfaces that a cloud adapter implements for the agent."""
 
+import builtins
 from collections.abc import Collection
 from dataclasses import dataclass
 from enum import StrEnum
@@ -128,7 +129,7 @@ class ObjectStore(Protocol):
 
     def delete(self, key: str) -> None: ...
 
-    def list(self, prefix: str) -> list[StoredObject]:
+    def list(self, prefix: str) -> builtins.list[StoredObject]:
         """Return the objects whose keys start with `prefix`, sorted by key."""
 
     def download(self, key: str, path: str) -> None:

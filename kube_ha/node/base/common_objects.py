@@ -1,5 +1,6 @@
 """Reads and updates the bucket objects that all etcd members share, such as the request to restore a snapshot."""
 
+import builtins
 import json
 from collections.abc import Callable
 from contextlib import suppress
@@ -15,7 +16,7 @@ StoredT = TypeVar("StoredT", bound=Stored)
 
 
 class ListableStore(Store, Protocol):
-    def list(self, prefix: str) -> list[StoredObject]: ...
+    def list(self, prefix: str) -> builtins.list[StoredObject]: ...
 
 
 def read_record(store: Store, uid: str) -> tuple[Record | None, str | None]:

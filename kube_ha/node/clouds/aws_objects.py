@@ -1,5 +1,6 @@
 """The object store on S3."""
 
+import builtins
 from collections.abc import Callable
 from datetime import UTC, datetime
 from typing import Any, Final
@@ -64,7 +65,7 @@ class Objects:
         with translate_errors(key):
             self._s3().delete_object(Bucket=self._bucket, Key=key)
 
-    def list(self, prefix: str) -> list[StoredObject]:
+    def list(self, prefix: str) -> builtins.list[StoredObject]:
         with translate_errors(f"{prefix}*"):
             client = self._listings() if prefix.endswith(LARGE_FOLDERS) else self._s3()
             pages = client.get_paginator("list_objects_v2").paginate(Bucket=self._bucket, Prefix=prefix)

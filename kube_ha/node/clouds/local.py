@@ -3,6 +3,7 @@
 It calls the HTTP API that the provider offers to its machines (`kube_ha/local/cloud/machine_api.py`).
 """
 
+import builtins
 import http.client
 import json
 import shutil
@@ -108,7 +109,7 @@ class Local:
     def delete(self, key: str) -> None:
         self._call("DELETE", self._object(key))
 
-    def list(self, prefix: str) -> list[StoredObject]:
+    def list(self, prefix: str) -> builtins.list[StoredObject]:
         content, _ = self._call("GET", f"/v1/buckets/{self._bucket}/objects?prefix={quote(prefix, safe='')}")
         return [
             StoredObject(entry["key"], int(entry["size"]), str(entry["etag"]), _unix(entry["modified"]))

@@ -8,6 +8,7 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
+from kube_ha.node.base import cluster_ca
 from kube_ha.node.base.messages import describe_error
 from kube_ha.node.base.step import Context
 from kube_ha.node.base.timeouts import API_PORT
@@ -42,7 +43,7 @@ def check_components(context: Context) -> Mapping[Part, str | None]:
     if context.services.active(containerd.UNIT):
         checks[Part.CONTAINERD] = lambda: _containerd(context)
     address = context.machine.address
-    tls = ssl.create_default_context(cafile=str(context.paths.authority)) if _has_ca(context) else None
+    tls = cluster_ca.tls_context(context.paths.authority) if _has_ca(context) else None
     if kubelet_active and tls and _has_manifest(context, Part.API_SERVER):
         checks[Part.API_SERVER] = lambda: _check_http(
             http.client.HTTPSConnection(address, API_PORT, timeout=TIMEOUT_SECONDS, context=tls), LIVENESS_PATH

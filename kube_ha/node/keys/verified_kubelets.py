@@ -9,6 +9,7 @@ import http.client
 import ssl
 from typing import Final
 
+from kube_ha.node.base import cluster_ca
 from kube_ha.node.base.cloud import CloudError, NotFoundError
 from kube_ha.node.base.files import write
 from kube_ha.node.base.step import Context
@@ -71,7 +72,7 @@ def has_nodes(context: Context) -> bool:
 
 def unverified(context: Context, kubectl: Kubectl) -> list[str]:
     """Return the names of Nodes whose kubelet is unreachable or has no certificate from the cluster CA."""
-    tls_context = ssl.create_default_context(cafile=str(context.paths.authority))
+    tls_context = cluster_ca.tls_context(context.paths.authority)
     nodes = kubectl.read_items("/api/v1/nodes")
     return [node["metadata"]["name"] for node in nodes if not _verified(address(node), tls_context)]
 

@@ -1,10 +1,10 @@
 """Readiness check of the local API server, using the same endpoint as a load balancer."""
 
 import http.client
-import ssl
 from functools import lru_cache
 from pathlib import Path
 
+from kube_ha.node.base import cluster_ca
 from kube_ha.node.base.connections import Connections, file_version
 from kube_ha.node.base.messages import describe_error
 from kube_ha.node.base.timeouts import API_PORT
@@ -33,7 +33,7 @@ def can_authorize(address: str, authority: Path) -> bool | None:
 
 @lru_cache(maxsize=8)
 def _connections(address: str, port: int, authority: Path, version: object) -> Connections:
-    tls = ssl.create_default_context(cafile=str(authority))
+    tls = cluster_ca.tls_context(authority)
     return Connections(lambda: http.client.HTTPSConnection(address, port, context=tls))
 
 

@@ -1,5 +1,6 @@
 """Access to a cluster's object store with the credentials of the stack's owner."""
 
+import builtins
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -26,7 +27,7 @@ class Store(Protocol):
 
     def delete(self, key: str) -> None: ...
 
-    def list(self, prefix: str) -> list[StoredObject]: ...
+    def list(self, prefix: str) -> builtins.list[StoredObject]: ...
 
     def download(self, key: str, path: str) -> None: ...
 
@@ -65,7 +66,7 @@ class LocalStore:
         with _as_cloud_errors():
             self._bucket.delete(key)
 
-    def list(self, prefix: str) -> list[StoredObject]:
+    def list(self, prefix: str) -> builtins.list[StoredObject]:
         with _as_cloud_errors():
             return [StoredObject(**entry) for entry in self._bucket.list(prefix)]
 

@@ -1,5 +1,6 @@
 """An in-memory cloud, with conditional object writes, secrets and switchable failures."""
 
+import builtins
 import itertools
 from collections.abc import Collection
 from pathlib import Path
@@ -77,7 +78,7 @@ class MemoryCloud:
         self._answer()
         self.objects.pop(key, None)
 
-    def list(self, prefix: str) -> list[StoredObject]:
+    def list(self, prefix: str) -> builtins.list[StoredObject]:
         self._answer()
         return [
             StoredObject(key, len(content), etag, self._written.get(key, 0.0))

@@ -15,6 +15,7 @@ from pathlib import Path
 
 import pytest
 
+from kube_ha import cluster_tls
 from kube_ha.node.backup.throwaway import free_ports
 from kube_ha.node.balancers import checked_proxy, envoy, keepalived, nginx
 from kube_ha.node.balancers.balancer import create_proxy
@@ -138,7 +139,7 @@ class Balancer:
         self._stack = stack
         self.opened: list[tuple[str, ssl.SSLSocket]] = []
         """Every connection that a node accepted, with the node's name."""
-        self._tls = ssl.create_default_context(cadata=nodes.issuer.certificate.decode())
+        self._tls = cluster_tls.client_context(nodes.issuer.certificate.decode())
 
     def answers(self) -> bool:
         try:

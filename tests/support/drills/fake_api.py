@@ -14,6 +14,7 @@ from typing import Any
 import yaml
 
 from kube_ha.drills.clients import crds
+from kube_ha.node.base import cluster_ca
 from kube_ha.node.keys.certificates import Request, issue, parse_ca
 from tests.support.agent.cas import ca_secret
 
@@ -133,7 +134,7 @@ class FakeApi:
             pair = issue(ca, Request(name, addresses=("127.0.0.1",), server=True, client=True))
             (self.folder / f"{name}.crt").write_bytes(pair.certificate)
             (self.folder / f"{name}.key").write_bytes(pair.key)
-        context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile=str(self.folder / "ca.crt"))
+        context = cluster_ca.tls_context(self.folder / "ca.crt", ssl.Purpose.CLIENT_AUTH)
         context.verify_mode = ssl.CERT_REQUIRED
         context.load_cert_chain(self.folder / "server.crt", self.folder / "server.key")
         return context

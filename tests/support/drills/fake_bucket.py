@@ -1,5 +1,6 @@
 """A fake bucket whose machines follow the desired configuration."""
 
+import builtins
 from collections.abc import Callable, Mapping
 from http import HTTPStatus
 from typing import Any
@@ -21,10 +22,10 @@ class FakeBucket:
         self.ignores_failures = False
         self.on_put: Callable[[], None] = lambda: None
 
-    def flags(self) -> list[dict[str, tuple[str, ...]]]:
+    def flags(self) -> builtins.list[dict[str, tuple[str, ...]]]:
         return [configuration.component(Part.API_SERVER).flags for configuration in self.running.values()]
 
-    def list(self, prefix: str) -> list[dict[str, Any]]:
+    def list(self, prefix: str) -> builtins.list[dict[str, Any]]:
         return [{"key": key} for key in self.objects if key.startswith(prefix)]
 
     def get(self, key: str) -> tuple[bytes, str]:

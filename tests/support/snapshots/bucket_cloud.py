@@ -1,5 +1,6 @@
 """A fake cloud that uses the local provider's object store, with timestamps, conditional writes and locks."""
 
+import builtins
 import shutil
 import time
 from collections.abc import Iterator
@@ -41,7 +42,7 @@ class BucketCloud(MemoryCloud):
         except RetainedError as error:
             raise AccessDeniedError(str(error)) from None
 
-    def list(self, prefix: str) -> list[StoredObject]:
+    def list(self, prefix: str) -> builtins.list[StoredObject]:
         self._answer()
         return [StoredObject(e.key, e.size, e.etag, e.modified) for e in self.bucket.list(prefix)]
 

@@ -1,12 +1,12 @@
 """Watches all etcd keys from a given revision, with flow control."""
 
 import socket
-import ssl
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager
 from pathlib import Path
 from typing import Final
 
+from kube_ha.node.base import cluster_ca
 from kube_ha.node.etcd.client.grpc import Connection, GrpcError
 from kube_ha.node.etcd.client.protobuf import field, fields
 from kube_ha.node.etcd.etcd import CLIENT_PORT, Files
@@ -33,7 +33,7 @@ def connected(address: str, files: Files) -> AbstractContextManager[Connection]:
 
 @contextmanager
 def connected_with(address: str, authority: Path, certificate: Path, key: Path) -> Iterator[Connection]:
-    tls = ssl.create_default_context(cafile=str(authority))
+    tls = cluster_ca.tls_context(authority)
     tls.load_cert_chain(certificate, key)
     tls.set_alpn_protocols(["h2"])
     with (

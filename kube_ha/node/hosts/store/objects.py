@@ -8,6 +8,7 @@ Each object has two keys in etcd, which change in one transaction:
 Reads are linearizable, so without a quorum they fail and never report an object as absent.
 """
 
+import builtins
 import io
 import secrets
 from base64 import b64decode, b64encode
@@ -103,7 +104,7 @@ class Objects:
             following = _encode(b64decode(page["kvs"][-1]["key"]) + b"\0")
             request = {"revision": page["header"]["revision"], **request, "key": following}
 
-    def list(self, prefix: str) -> list[StoredObject]:
+    def list(self, prefix: str) -> builtins.list[StoredObject]:
         return [StoredObject(key, entry.size, str(entry), entry.modified) for key, entry in self.scan(prefix)]
 
     def _new_etag(self, size: int, retain_until: float | None, file: str) -> str:

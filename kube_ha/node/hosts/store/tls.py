@@ -8,6 +8,7 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Final
 
+from kube_ha.node.base import cluster_ca
 from kube_ha.node.base.files import write
 from kube_ha.node.keys.certificates import KeyPair, Request, is_current, issue
 
@@ -60,7 +61,7 @@ class Credentials:
 
 @lru_cache(maxsize=16)
 def _context(credentials: Credentials, purpose: ssl.Purpose, _modified: int) -> ssl.SSLContext:
-    context = ssl.create_default_context(purpose, cafile=credentials.authority)
+    context = cluster_ca.tls_context(credentials.authority, purpose)
     context.verify_mode = ssl.CERT_REQUIRED
     context.load_cert_chain(credentials.identity)
     return context

@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any, Final
 from urllib.parse import quote, urlencode
 
+from kube_ha.node.base import cluster_ca
 from kube_ha.node.base.connections import Connections, file_version
 from kube_ha.node.base.messages import describe_error
 from kube_ha.node.base.step import Context, Paths
@@ -90,7 +91,7 @@ class Kubectl:
         server: str,
         timeout_seconds: int = 20,
         *,
-        tls: Callable[[], ssl.SSLContext] = ssl.create_default_context,
+        tls: Callable[[], ssl.SSLContext] = cluster_ca.tls_context,
         session: tuple[Connections, ApiCache] | None = None,
     ) -> None:
         self._connections = session[0] if session else _connections(server.removeprefix("https://"), tls)
@@ -316,7 +317,7 @@ def _admin_kubectl(context: Context, address: str, timeout_seconds: int) -> Kube
 
 
 def _admin_tls(paths: Paths) -> ssl.SSLContext:
-    tls = ssl.create_default_context(cafile=str(paths.root / PKI / "ca.crt"))
+    tls = cluster_ca.tls_context(paths.root / PKI / "ca.crt")
     _load_certificate(paths, tls)
     return tls
 

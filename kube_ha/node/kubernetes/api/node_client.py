@@ -2,9 +2,9 @@
 
 import http.client
 import json
-import ssl
 from typing import Final
 
+from kube_ha.node.base import cluster_ca
 from kube_ha.node.kubernetes.api.https_client import HttpsClient
 
 CERTIFICATE: Final = "/var/lib/kubelet/pki/kubelet-client-current.pem"
@@ -20,7 +20,7 @@ class NodeClient(HttpsClient):
         super().__init__(server, timeout)
 
     def _connect(self, timeout: float) -> http.client.HTTPConnection:
-        tls = ssl.create_default_context(cafile=AUTHORITY)
+        tls = cluster_ca.tls_context(AUTHORITY)
         # The certificate rotates.
         tls.load_cert_chain(CERTIFICATE)
         return http.client.HTTPSConnection(self._server, timeout=timeout, context=tls)

@@ -13,6 +13,7 @@ from pathlib import Path
 
 import pytest
 
+from kube_ha import cluster_tls
 from kube_ha.cli.balancers import balancer, balancer_check
 from kube_ha.control_plane.balancers.front import Front
 from kube_ha.node.backup.throwaway import free_ports
@@ -108,7 +109,7 @@ def test_unready_node_gets_connections_only_without_readiness_checks(
 def test_connections_to_a_node_are_closed_when_it_becomes_unready(kind: str, nodes: Nodes, stack: ExitStack) -> None:
     port = start_balancer(kind, nodes, stack)
     time.sleep(1)  # Envoy and HAProxy have marked all nodes ready by then.
-    tls = ssl.create_default_context(cadata=nodes.issuer.certificate.decode())
+    tls = cluster_tls.client_context(nodes.issuer.certificate.decode())
     front = balancer_check.Endpoint("127.0.0.1", port, tls)
     node = nodes.running["master-3"]
 

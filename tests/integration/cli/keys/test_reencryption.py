@@ -3,7 +3,6 @@
 import base64
 import http.client
 import json
-import ssl
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -15,6 +14,7 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
 from kube_ha.node.backup.throwaway import free_ports
+from kube_ha.node.base import cluster_ca
 from kube_ha.node.keys import encryption
 from kube_ha.node.kubernetes.api.kubectl import Kubectl as AgentKubectl
 from kube_ha.operations.base.kubectl import Kubectl
@@ -85,7 +85,7 @@ class Cluster:
 
     def published_for(self) -> str:
         """Check that two public keys are published, and return their Cache-Control header."""
-        tls = ssl.create_default_context(cafile=str(self.folder / "ca.crt"))
+        tls = cluster_ca.tls_context(self.folder / "ca.crt")
         tls.load_cert_chain(self.folder / "admin.crt", self.folder / "admin.key")
         connection = http.client.HTTPSConnection(HOST, self.port, context=tls)
         connection.request("GET", "/openid/v1/jwks")

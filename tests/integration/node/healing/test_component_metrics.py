@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from kube_ha.node.base import cluster_ca
 from kube_ha.node.base.step import Context
 from kube_ha.node.healing import component_metrics
 from kube_ha.node.healing.remedies import Part
@@ -31,7 +32,7 @@ class Scheduler(Quiet):
 @pytest.fixture
 def port(tmp_path: Path, open_things: ExitStack) -> int:
     api_server.write_keys(tmp_path)
-    tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile=str(tmp_path / "ca.crt"))
+    tls = cluster_ca.tls_context(tmp_path / "ca.crt", ssl.Purpose.CLIENT_AUTH)
     tls.load_cert_chain(tmp_path / "api.crt", tmp_path / "api.key")
     tls.verify_mode = ssl.CERT_OPTIONAL
     server = ThreadingHTTPServer(("127.0.0.1", 0), Scheduler)

@@ -3,7 +3,6 @@
 import http.client
 import itertools
 import shutil
-import ssl
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
@@ -13,6 +12,7 @@ import pytest
 
 from kube_ha.drills.results.linearizability import Event, is_linearizable
 from kube_ha.node.backup.snapshots import SnapshotKeys
+from kube_ha.node.base import cluster_ca
 from kube_ha.node.base.cloud import AccessDeniedError, CloudError, ConflictError, NotFoundError
 from kube_ha.node.base.waiting import retry_call, wait_until
 from kube_ha.node.hosts.adapter import Hosts
@@ -117,7 +117,7 @@ def test_a_locked_object_cannot_be_deleted_or_replaced(shared):
 
 @pytest.mark.parametrize("port", [STORE_CLIENT_PORT, STORE_FILES_PORT])
 def test_a_client_without_a_certificate_is_refused(shared, port):
-    context = ssl.create_default_context(cafile=shared.hosts[0].credentials.authority)
+    context = cluster_ca.tls_context(shared.hosts[0].credentials.authority)
     with closing(http.client.HTTPSConnection(shared.wanted[0], port, context=context)) as connection:  # noqa: SIM117
         with pytest.raises(OSError, match=r"(?i)certificate|reset|pipe|closed|EOF"):  # noqa: PT012, RUF100
             connection.request("GET", "/time")

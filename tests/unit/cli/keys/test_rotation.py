@@ -1,5 +1,6 @@
 """Tests that CA rotation takes one step at a time, and that `kube-ha up` cannot skip a step."""
 
+import builtins
 import json
 from dataclasses import dataclass, field
 from types import SimpleNamespace
@@ -29,7 +30,7 @@ class FakeEngine:
     config: dict[str, Any] = field(default_factory=dict)
     declaration: dict[str, Any] = field(default_factory=dict)
     machines: dict[str, Any] = field(default_factory=dict)
-    events: list[str] = field(default_factory=list)
+    events: builtins.list[str] = field(default_factory=list)
     """Calls of `up` ("up") and waits for the CA bundle of pods ("settled"), in order."""
 
     def __post_init__(self) -> None:
@@ -41,7 +42,7 @@ class FakeEngine:
         self.machines = dict.fromkeys(NAMES, self.declaration)
         return 0
 
-    def resources(self) -> list[dict[str, Any]]:
+    def resources(self) -> builtins.list[dict[str, Any]]:
         machines = [{"name": name, "zone": "z"} for name in NAMES]
         plane = {
             "cloud": self.cloud,
@@ -71,7 +72,7 @@ class FakeEngine:
     def namespace(self) -> dict[str, str]:
         return {**STACK, **({"authorities": json.dumps(self.config)} if self.config else {})}
 
-    def list(self, prefix: str) -> list[Any]:
+    def list(self, prefix: str) -> builtins.list[Any]:
         assert prefix == Keys("u").presence("").removesuffix(".json")
         return [SimpleNamespace(key=name) for name in self.machines]
 
