@@ -32,6 +32,6 @@ def test_the_environment_is_printed_for_eval() -> None:
 def test_uv_trusts_system_cas_unless_the_user_overrides_it(monkeypatch: pytest.MonkeyPatch) -> None:
     command = [sys.executable, "-m", "uv", "pip", "list", "--show-settings"]
     monkeypatch.delenv("UV_SYSTEM_CERTS", raising=False)
-    assert "system_certs: true" in install_method.run(command)
+    assert "stores: System," in install_method.run(command)
     monkeypatch.setenv("UV_SYSTEM_CERTS", "false")
-    assert "system_certs: false" in install_method.run(command)
+    assert "stores: Bundled," in install_method.run(command)
