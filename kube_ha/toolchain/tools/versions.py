@@ -42,9 +42,9 @@ CNI_FOLDERS: Final = {
 ENVOY: Final = "1.40.2"
 KWOK: Final = "0.8.0"
 VICTORIA_METRICS: Final = "1.155.0"
-PULUMI: Final = "3.281.0"
+PULUMI: Final = "3.278.0"
 """Pinned version of the Pulumi CLI. It must not be older than Pulumi's Python SDK in requirements.lock, because an SDK
-may use features that an older CLI lacks.
+may use features that an older CLI lacks. Later CLIs need a later SDK to report a program's errors (see pulumi_sdk.py).
 """
 
 ENVOY_RELEASE: Final = Download(
@@ -138,7 +138,7 @@ TOOLS: Final[tuple[Tool, ...]] = (
         required_siblings=("pulumi-language-python",),
         install_methods=PULUMI_INSTALL_METHODS,
     ),
-    # Only tests need this tool. With internet access, Pulumi downloads it by itself.
+    # Only tests need this tool. The official CLI brings its own copy, or downloads one.
     Tool(
         name="pulumi-language-yaml",
         version="1.41.1",
