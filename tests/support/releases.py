@@ -63,9 +63,9 @@ def running(clone, declaration, commit):
 
 
 def create_old_environment(clone):
-    """Give a release the distribution's Python, as its README did. The update must then replace the environment."""
-    command = [sys.executable, "-m", "uv", "venv", "--quiet", "--seed", "--no-project", "--python", "/usr/bin/python3"]
-    subprocess.run([*command, clone / ".venv"], check=True)
+    """Give a release the distribution's Python, as its README and "Roll back" in docs/upgrades.md say."""
+    command = [sys.executable, "-m", "uv", "venv", "--quiet", "--seed", "--clear", "--no-project"]
+    subprocess.run([*command, "--python=/usr/bin/python3", clone / ".venv"], check=True)
 
 
 def create_data(cluster):
@@ -100,8 +100,7 @@ def check_out(clone, commit=None):
     if commit:
         archive = subprocess.run(["git", "archive", commit], cwd=REPOSITORY, capture_output=True, check=True).stdout
         subprocess.run(["tar", "--extract", "--directory", clone], input=archive, check=True)
-        if not (clone / ".venv").exists():
-            create_old_environment(clone)
+        create_old_environment(clone)
     else:
         ignored = shutil.ignore_patterns(*NOT_CLONED)
         shutil.copytree(REPOSITORY, clone, symlinks=True, ignore=ignored, dirs_exist_ok=True)
