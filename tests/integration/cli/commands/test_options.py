@@ -46,7 +46,8 @@ def test_the_parsed_time_is_printed(capsys: pytest.CaptureFixture[str]) -> None:
 
 
 def test_ctrl_c_ends_a_command_in_one_line(tmp_path: Path) -> None:
-    program = "import sys, time, kube_ha.cli; print('runs', flush=True); time.sleep(60)"
+    # If a signal arrives just before a sleep starts, Python handles it only after that sleep.
+    program = "import time, kube_ha.cli; print('runs', flush=True); [time.sleep(0.1) for _ in range(600)]"
     with subprocess.Popen([sys.executable, "-c", program], stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
         assert process.stdout is not None
         process.stdout.readline()

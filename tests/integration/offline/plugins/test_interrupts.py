@@ -19,7 +19,8 @@ PLUGINS = (
 )
 SLOW = """import pathlib, time
 pathlib.Path({started!r}).touch()
-time.sleep(60)
+for _ in range(600):
+    time.sleep(0.1)
 """
 
 

@@ -34,7 +34,8 @@ for number in (signal.SIGINT, signal.SIGTERM):
     signal.signal(number, lambda number, _: pathlib.Path(signal.Signals(number).name).touch())
 print(os.getpid(), flush=True)
 pathlib.Path("started").touch()
-time.sleep(120)
+for _ in range(1200):
+    time.sleep(0.1)
 """
 
 
