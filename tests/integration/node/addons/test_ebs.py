@@ -27,7 +27,7 @@ def test_container_binary_accepts_its_flags(container: dict[str, Any], accepted:
     mode = container["args"][:1] if name == DRIVER else []
     flags = container["args"][len(mode) :]
     result = accepted("", str(program), *mode, "--help")
-    offered = (result.stdout + result.stderr).split()
+    offered = [word.removesuffix("[=true|false]") for word in (result.stdout + result.stderr).split()]
     unknown = [flag for flag in flags if not {flag.partition("=")[0], flag.partition("=")[0][1:]} & set(offered)]
     assert flags
     assert unknown == []
