@@ -190,7 +190,13 @@ class Apt:
             (folder / "sources.list").write_text(sources(suite))
             settings |= {"Dir::Etc::SourceList": f"{folder}/sources.list", "Dir::Etc::SourceParts": "-"}
         self.options = [f"-o{name}={value}" for name, value in settings.items()]
-        run(["apt-get", *self.options, "--quiet=2", "update"])
+        output = run(["apt-get", *self.options, "--quiet=2", "update"])
+        # apt only warns about an unreachable source, which suits the user's unrelated sources.
+        if not any(folder.glob("lists/*_Packages*")):
+            raise InstallMethodError(
+                f"cannot download the list of Debian's packages for {suite}. Check that this computer can reach its"
+                f" Debian mirror. apt reported: {' | '.join(output.splitlines())}"
+            )
 
     def resolve(self, names: Sequence[str]) -> list[Package]:
         """Return the named packages and all their dependencies."""

@@ -5,6 +5,8 @@ from functools import partial
 import pytest
 
 from kube_ha.node.base.waiting import wait_until
+from kube_ha.toolchain.machines import host_artifacts
+from kube_ha.toolchain.platforms import host_platform
 from tests.support import tutorials
 from tests.support.hosts.fixtures import add_three
 from tests.support.hosts.site import PREFIX, ROOT
@@ -16,6 +18,8 @@ blocks = partial(tutorials.blocks, "docs/first-cluster-on-hosts.md")
 
 def test_tutorial(cluster):
     add_three(cluster)
+    # A user's workstation has internet access, but the servers' network of this test does not.
+    host_artifacts.provide(host_platform().architecture, substitutes=True)
     replacements = {
         "192.0.2.": "10.210.1.",
         "ssh admin": f"ssh -F {cluster.site.config} admin",
