@@ -22,6 +22,7 @@ from http.client import HTTPException
 from pathlib import Path
 from typing import IO, Any, Final
 
+from kube_ha import cluster_tls
 from kube_ha.toolchain import progress
 from kube_ha.toolchain.downloads import sources
 from kube_ha.toolchain.tools.install_method import InstallMethodError
@@ -219,8 +220,8 @@ class Fetcher:
             subject = url if host == host_of(url) else f"{url} (served by {host})"
             if isinstance(reason, ssl.SSLCertVerificationError):
                 raise InstallMethodError(
-                    f"cannot verify the TLS certificate of {subject}: {reason.verify_message}. If a proxy"
-                    " inspects TLS, set SSL_CERT_FILE to a bundle that contains the proxy's CA"
+                    f"cannot verify the TLS certificate of {subject}: {reason.verify_message}."
+                    f" {cluster_tls.PROXY_ADVICE}"
                 ) from failure
             pause = next(pauses, None)
             if pause is None:
@@ -263,7 +264,7 @@ def _new_opener(redirects: urllib.request.HTTPRedirectHandler) -> urllib.request
 @cache
 def _tls_context(_trusted: ssl.DefaultVerifyPaths) -> ssl.SSLContext:
     """Return one context for each set of trusted certificates, because loading them is slow."""
-    context = ssl.create_default_context()
+    context = cluster_tls.client_context(None)
     context.set_alpn_protocols(["http/1.1"])  # as in urllib's own context
     return context
 

@@ -6,11 +6,12 @@ The order is: `azure-native:*` configuration keys, ARM_* environment variables, 
 import os
 from collections.abc import Callable, Mapping
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 from azure.core import PipelineClient
 from azure.core.credentials import TokenCredential
 from azure.core.pipeline.policies import RetryPolicy
+from azure.core.pipeline.transport import RequestsTransport
 from azure.core.rest import HttpRequest, HttpResponse
 from azure.identity import (
     AzureCliCredential,
@@ -22,6 +23,7 @@ from azure.identity import (
 )
 
 from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.clouds.https import TlsAdapter
 
 GITHUB: Final = {
     "oidcRequestToken": "ACTIONS_ID_TOKEN_REQUEST_TOKEN",
@@ -57,17 +59,30 @@ def find(lookup: SettingLookup) -> TokenCredential:
         RefusedError: The selected method is missing a required setting.
     """
     if lookup("useDefaultAzureCredential") == "true":
-        return DefaultAzureCredential()
+        return DefaultAzureCredential(transport=transport())
     if path := lookup("clientCertificatePath"):
         password = lookup("clientCertificatePassword") or None
-        return CertificateCredential(*service_principal(lookup), certificate_path=path, password=password)
+        return CertificateCredential(
+            *service_principal(lookup), certificate_path=path, password=password, transport=transport()
+        )
     if secret := lookup("clientSecret"):
-        return ClientSecretCredential(*service_principal(lookup), client_secret=secret)
+        return ClientSecretCredential(*service_principal(lookup), client_secret=secret, transport=transport())
     if lookup("useOidc") == "true":
-        return ClientAssertionCredential(*service_principal(lookup), func=oidc_token_source(lookup))
+        return ClientAssertionCredential(
+            *service_principal(lookup), func=oidc_token_source(lookup), transport=transport()
+        )
     if lookup("useMsi") == "true":
         return ManagedIdentityCredential(client_id=lookup("clientId") or None)
     return AzureCliCredential(subscription=lookup("subscriptionId") or None)
+
+
+def transport() -> RequestsTransport:
+    """Return the SDK's default transport, with kube-ha's TLS settings."""
+    result = RequestsTransport()
+    result.open()
+    session: Any = result.session
+    session.mount("https://", TlsAdapter(max_retries=session.get_adapter("https://").max_retries))
+    return result
 
 
 def service_principal(lookup: SettingLookup) -> tuple[str, str]:
@@ -94,7 +109,9 @@ def oidc_token_source(lookup: SettingLookup) -> Callable[[], str]:
     def fetch_token() -> str:
         headers = {"Authorization": f"Bearer {bearer}"}
         request = HttpRequest("GET", url, params={"audience": lookup("oidcAudience") or AUDIENCE}, headers=headers)
-        client: PipelineClient[HttpRequest, HttpResponse] = PipelineClient("", policies=[RetryPolicy()])
+        client: PipelineClient[HttpRequest, HttpResponse] = PipelineClient(
+            "", policies=[RetryPolicy()], transport=transport()
+        )
         with client:
             response = client.send_request(request)
             response.raise_for_status()

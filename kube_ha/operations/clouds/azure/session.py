@@ -18,6 +18,7 @@ from azure.identity import AzureCliCredential
 
 from kube_ha.operations.base.refused import RefusedError
 from kube_ha.operations.clouds.azure import credentials
+from kube_ha.operations.clouds.https import raise_if_unverified
 
 ENDPOINT: Final = "https://management.azure.com"
 RENEWAL_SECONDS: Final = 60
@@ -44,7 +45,9 @@ class Azure:
                 "no Azure subscription is selected. Set ARM_SUBSCRIPTION_ID or azure-native:subscriptionId"
             )
         retries = RetryPolicy(retry_total=3)
-        self._client: PipelineClient[HttpRequest, HttpResponse] = PipelineClient(ENDPOINT, policies=[retries])
+        self._client: PipelineClient[HttpRequest, HttpResponse] = PipelineClient(
+            ENDPOINT, policies=[retries], transport=credentials.transport()
+        )
 
     def _renew_token(self) -> None:
         token = self._credential.get_token(f"{ENDPOINT}/.default")
@@ -109,8 +112,10 @@ def explain_errors() -> Iterator[None]:
     try:
         yield
     except ClientAuthenticationError as error:
+        raise_if_unverified("Azure", error)
         raise RefusedError(f"no Azure credentials found ({first_line(error)}). {LOGIN}") from None
     except ServiceRequestError as error:
+        raise_if_unverified("Azure", error)
         raise RefusedError(f"cannot reach Azure: {first_line(error)}") from None
     except HttpResponseError as error:
         raise RefusedError(f"Azure: {error_code(error)}: {first_line(error)}") from None

@@ -15,11 +15,13 @@ from typing import Any, Final
 import google.auth
 from google.auth import impersonated_credentials
 from google.auth.exceptions import DefaultCredentialsError, GoogleAuthError, RefreshError
-from google.auth.transport.requests import AuthorizedSession
+from google.auth.transport.requests import AuthorizedSession, Request
 from google.oauth2.credentials import Credentials as Token
+from requests import Session
 from requests.exceptions import RequestException
 
 from kube_ha.operations.base.refused import RefusedError
+from kube_ha.operations.clouds.https import TlsAdapter, raise_if_unverified
 from kube_ha.platforms.gcp import CLUSTER_LABEL
 
 SCOPES: Final = (
@@ -62,7 +64,7 @@ class Google:
             )
         self.project_path = f"projects/{self.project}"
         with explain_errors():
-            self.session = AuthorizedSession(credentials(provider, self.project))
+            self.session = open_session(credentials(provider, self.project))
 
     def request(self, service: str, path: str, method: str = "GET", **options: Any) -> dict[str, Any]:
         """Call an API and return its JSON response, as in `request("compute", "projects/p/regions/r")`.
@@ -121,6 +123,15 @@ class Google:
         return f"{'serviceAccount' if address.endswith('.gserviceaccount.com') else 'user'}:{address}"
 
 
+def open_session(login: Any) -> AuthorizedSession:
+    """Return a session that sends API requests and token requests with kube-ha's TLS settings."""
+    tokens = Session()
+    tokens.mount("https://", TlsAdapter(max_retries=3))  # as in the SDK's own session for tokens
+    session = AuthorizedSession(login, auth_request=Request(tokens))
+    session.mount("https://", TlsAdapter())
+    return session
+
+
 def setting(provider: Mapping[str, str], key: str) -> str | None:
     return provider.get(key) or next((value for name in VARIABLES[key] if (value := os.environ.get(name))), None)
 
@@ -166,6 +177,7 @@ def explain_errors() -> Iterator[None]:
             "gcp:credentials or GOOGLE_CREDENTIALS is invalid: expected the path of a key file, or its JSON content"
         ) from None
     except (GoogleAuthError, RequestException) as error:
+        raise_if_unverified("Google Cloud", error)
         raise RefusedError(f"Google Cloud: {one_line_message(error)}") from None
 
 

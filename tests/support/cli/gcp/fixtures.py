@@ -109,14 +109,14 @@ class FakeCredentials(AnonymousCredentials):  # type: ignore[misc]
 def project(monkeypatch: pytest.MonkeyPatch) -> Project:
     """Return an empty fake project that receives all Google Cloud requests of the test."""
     fake = Project()
-    real = session.AuthorizedSession
+    real = session.open_session
 
     def authorized(_: Any) -> Any:
         http_session = real(FakeCredentials())
         http_session.mount("https://", fake)
         return http_session
 
-    monkeypatch.setattr(session, "AuthorizedSession", authorized)
+    monkeypatch.setattr(session, "open_session", authorized)
     monkeypatch.setattr(session, "credentials", lambda *_: None)
     return fake
 
