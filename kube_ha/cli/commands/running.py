@@ -33,6 +33,7 @@ EXPECTED_ERRORS: Final = (
     ("kube_ha.local.clients.client", "UnreachableError"),
     ("kube_ha.local.clients.faults", "NotRunningError"),
     ("kube_ha.local.cloud.ownership", "OwnershipError"),
+    ("kube_ha.local.cloud.state", "NoAccessError"),
     ("kube_ha.node.base.cloud", "CloudError"),
     ("kube_ha.settings.text.text_files", "UnreadableError"),
     ("kube_ha.toolchain.cache", "MissingToolError"),

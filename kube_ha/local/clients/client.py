@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import IO, Any, Final
 from urllib.parse import quote, urlencode
 
+from kube_ha.local.cloud import state
 from kube_ha.local.cloud.view import MachineView
 from kube_ha.local.linux.processes import process
 from kube_ha.node.base.messages import describe_error
@@ -68,7 +69,7 @@ class Client:
 
     @property
     def has_state(self) -> bool:
-        return (self.root / "state.json").exists() or self.socket.exists()
+        return state.exists(self.root / "state.json") or self.socket.exists()
 
     # -- resources -----------------------------------------------------------------------------------------------
 

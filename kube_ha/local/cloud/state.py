@@ -135,8 +135,28 @@ def is_rolling(spec: AnySpec) -> bool:
     return isinstance(spec, MachineGroup) and spec.rolling is True
 
 
+class NoAccessError(PermissionError):
+    """The current user may not read the local cloud's directory."""
+
+
+def exists(file: Path) -> bool:
+    """Return whether the state file exists. Raise `NoAccessError` if the user may not check.
+
+    `Path.exists` would return False in that case, and every running machine would count as deleted.
+    """
+    try:
+        file.stat()
+    except FileNotFoundError:
+        return False
+    except PermissionError:
+        raise NoAccessError(
+            f"cannot read {file}, because the local stacks on this host belong to root. Run this command with sudo"
+        ) from None
+    return True
+
+
 def load(file: Path) -> State:
-    return State.model_validate_json(file.read_text()) if file.exists() else State()
+    return State.model_validate_json(file.read_text()) if exists(file) else State()
 
 
 def save(state: State, file: Path) -> None:

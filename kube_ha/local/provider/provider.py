@@ -19,7 +19,7 @@ from pydantic import ValidationError
 from kube_ha.local.clients.client import Client, CloudRefusalError, UnreachableError
 from kube_ha.local.cloud import specs
 from kube_ha.local.cloud.specs import AnySpec, Kind, MachineGroup, Readiness
-from kube_ha.local.cloud.state import Owner
+from kube_ha.local.cloud.state import NoAccessError, Owner
 from kube_ha.local.linux.processes import process
 from kube_ha.local.provider.differences import changed_properties, replacement_properties, shrink_error
 from kube_ha.local.provider.outputs import outputs
@@ -75,7 +75,8 @@ class LocalProvider(Provider):
 
     def Check(self, request: Any, context: Context) -> Any:
         kind, news = _kind(request.urn), to_dict(request.news)
-        failures = list(self._preflight.failures(request.urn, kind, news))
+        with self._operation(context):
+            failures = list(self._preflight.failures(request.urn, kind, news))
         too_small = shrink_error(kind, to_dict(request.olds), news)
         if too_small:
             failures.append(("sizeMb", too_small))
@@ -88,7 +89,8 @@ class LocalProvider(Provider):
 
     def Diff(self, request: Any, context: Context) -> Any:
         kind, old, new = _kind(request.urn), to_dict(request.old_inputs), to_dict(request.news)
-        self._mark_recorded(request.id)
+        with self._operation(context):
+            self._mark_recorded(request.id)
         ignored = set(request.ignoreChanges)
         names = [name for name in changed_properties(old, new) if name not in ignored]
         replaces = [name for name in replacement_properties(kind, old, new) if name not in ignored]
@@ -188,7 +190,14 @@ class LocalProvider(Provider):
             self._active_operations += 1
         try:
             yield
-        except (CloudRefusalError, UnreachableError, WaitError, CancelledError, ValidationError) as error:
+        except (
+            CloudRefusalError,
+            NoAccessError,
+            UnreachableError,
+            WaitError,
+            CancelledError,
+            ValidationError,
+        ) as error:
             context.abort(grpc.StatusCode.UNKNOWN, adapt_commands(str(error)))
         finally:
             with self._lock:
