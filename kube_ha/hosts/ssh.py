@@ -1,5 +1,6 @@
 """Run commands as root on a host, with OpenSSH's client and the user's own SSH configuration."""
 
+import os
 import re
 import shlex
 import shutil
@@ -16,6 +17,7 @@ from pydantic import Field
 
 from kube_ha.node.etcd.record import Stored
 from kube_ha.settings.hosts import DESTINATION
+from kube_ha.settings.text import text_files
 
 SSH_FAILED: Final = 255
 CONNECT_SECONDS: Final = 60
@@ -146,6 +148,16 @@ def command_error(name: str, status: int, output: str) -> HostError:
     return HostError(f"{name}: {output or f'a command failed with exit code {status}'}")
 
 
+def check_config_file(path: str) -> None:
+    """Raise `HostError` if the user's SSH configuration cannot be found. ssh would silently go on without it."""
+    file = Path(os.path.expanduser(path))  # noqa: PTH111 - Path.expanduser raises for an unknown user
+    try:
+        if not text_files.is_file(file):
+            raise HostError(f"kube-ha:ssh.configFile: {path} does not exist. Correct the path")
+    except OSError as error:
+        raise HostError(f"kube-ha:ssh.configFile: {path} cannot be read: {error.strerror}") from None
+
+
 class Ssh:
     """One connection to a host, which all commands share. It ends when this process ends."""
 
@@ -153,8 +165,8 @@ class Ssh:
         """Connect, or raise `UnreachableError`."""
         if not shutil.which("ssh"):
             raise HostError("OpenSSH's client `ssh` is not installed on this workstation. Install it")
-        if target.config_file and not Path(target.config_file).expanduser().is_file():
-            raise HostError(f"kube-ha:ssh.configFile: {target.config_file} does not exist. Correct the path")
+        if target.config_file:
+            check_config_file(target.config_file)
         self.target = target
         # The path of a socket is limited to about 100 characters, and macOS has a long temporary directory.
         self._temporary = tempfile.TemporaryDirectory(prefix="kube-ha-ssh-", dir="/tmp")

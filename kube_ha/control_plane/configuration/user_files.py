@@ -22,7 +22,7 @@ def read(path: str) -> str:
     file = Path(os.path.expanduser(path.strip()))  # noqa: PTH111 - Path.expanduser raises for an unknown user
     name = repr(path) if re.fullmatch(r"[-\w./~\\ ]{1,200}", path) else "the value"
     try:
-        if not file.is_file():
+        if not text_files.is_file(file):
             raise ValueError(f"{name} is not the path of a file. Relative paths start at {Path.cwd()}")
         if file.stat().st_size > LIMIT_KIB * 1024:
             raise ValueError(f"{name} is larger than the limit of {LIMIT_KIB} KiB")

@@ -1,6 +1,7 @@
 """Read text and YAML files that users write. Handle byte order marks and limit YAML alias expansion."""
 
 import codecs
+import stat
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -53,6 +54,14 @@ def _as_written(loader: Any, node: Any) -> Any:
 
 for _tag in ("bool", "int", "float", "binary", "set", "omap", "pairs"):
     TextLoader.add_constructor(f"tag:yaml.org,2002:{_tag}", _as_written)
+
+
+def is_file(path: Path) -> bool:
+    """Return whether `path` is a file. Unlike `Path.is_file`, raise `OSError` if the user may not check."""
+    try:
+        return stat.S_ISREG(path.stat().st_mode)
+    except FileNotFoundError, NotADirectoryError, ValueError:
+        return False
 
 
 def read(path: Path) -> str:

@@ -1,8 +1,5 @@
 """Tests that the provider fails if it cannot read the local cloud's state, as in `pulumi destroy` without sudo."""
 
-import os
-from contextlib import contextmanager
-
 import pytest
 from pulumi.runtime.proto import provider_pb2
 
@@ -10,8 +7,8 @@ from kube_ha.local.clients.client import Client
 from kube_ha.local.cloud import state
 from kube_ha.local.provider.provider import LocalProvider
 from kube_ha.plugins.properties import to_struct
+from tests.support.permissions import without_access
 
-NOBODY = 65534
 ENGINE = "127.0.0.1:1"
 """Address of Pulumi's engine, which these requests never call."""
 URN = "urn:pulumi:local::kube-ha::local:index:Network::network"
@@ -31,19 +28,6 @@ class AbortedError(Exception):
 class Context:
     def abort(self, _code, message):
         raise AbortedError(message)
-
-
-@contextmanager
-def without_access(folder):
-    """Root can open any folder, so the block runs as another user if the tests run as root."""
-    user = os.geteuid()
-    folder.chmod(0)
-    os.seteuid(user or NOBODY)
-    try:
-        yield
-    finally:
-        os.seteuid(user)
-        folder.chmod(0o700)
 
 
 @pytest.mark.parametrize("method", REQUESTS)
