@@ -21,7 +21,7 @@ from kube_ha.node.base import cluster_ca
 from kube_ha.node.base.step import Context
 from kube_ha.node.keys.certificates import Request, issue, parse_ca
 from kube_ha.node.keys.master_keys import PKI
-from kube_ha.node.kubernetes.api.kubectl import KUBECONFIG, Kubectl, KubectlError
+from kube_ha.node.kubernetes.api.kubectl import KUBECONFIG, Kubectl, ReadError
 from kube_ha.toolchain import cache
 from tests.support.agent.cas import ca_secret
 from tests.support.agent.processes import eventually
@@ -96,12 +96,14 @@ def running(folder: Path, *flags: str) -> Iterator[ApiServer]:
 
 
 def is_ready(server: subprocess.Popen[bytes], kubectl: Kubectl) -> bool:
-    """Return whether the API server is ready and has created the `kube-system` namespace."""
+    """Return whether the API server is ready and has created the `kube-system` namespace.
+
+    The check sends its requests directly, because a loop of kubectl processes slows down all other tests.
+    """
     assert server.poll() is None, "the API server ended"
     try:
-        kubectl("get", "--raw=/readyz")
-        return kubectl.get("namespace", "kube-system") is not None
-    except KubectlError:
+        return kubectl.read_text("/readyz") == "ok" and kubectl.read("/api/v1/namespaces/kube-system") is not None
+    except ReadError:
         return False
 
 

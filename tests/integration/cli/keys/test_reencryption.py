@@ -63,8 +63,8 @@ class Cluster:
 
     @property
     def agents_kubectl(self) -> AgentKubectl:
-        file = self.folder / "kubeconfig"
-        return AgentKubectl(cache.binary("kubectl"), file, f"https://{HOST}:{self.port}")
+        file, tls = self.folder / "kubeconfig", partial(api_server.admin_tls, self.folder)
+        return AgentKubectl(cache.binary("kubectl"), file, f"https://{HOST}:{self.port}", tls=tls)
 
     def token(self) -> str:
         return self.kubectl.run("create", "token", "default").strip()

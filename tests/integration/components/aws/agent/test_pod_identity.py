@@ -186,7 +186,8 @@ def test_old_and_new_api_servers_accept_each_others_tokens(api: ApiServer, tmp_p
             issuers = [f"--service-account-issuer={item}" for item in pod_identity.issuers(machine)]
             server = processes.enter_context(api_server.process(f"api-{port}", [*flags, *issuers], tmp_path))
             (tmp_path / "kubeconfig").write_text(json.dumps(api_server.kubeconfig(tmp_path, url, administrator)))
-            kubectl = Kubectl(cache.binary("kubectl"), tmp_path / "kubeconfig", url)
+            tls = partial(api_server.admin_tls, tmp_path)
+            kubectl = Kubectl(cache.binary("kubectl"), tmp_path / "kubeconfig", url, tls=tls)
             eventually(partial(api_server.is_ready, server, kubectl), f"the API server answers; see {tmp_path}")
             servers.append(ApiServer(tmp_path, url, kubectl))
         servers[0].kubectl("create", "serviceaccount", "orders")
