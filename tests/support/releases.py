@@ -29,20 +29,30 @@ CLONE_NUMBERS = itertools.count(1)
 
 
 @contextmanager
-def own_cache():
-    """Use a copy of the tools' cache, because a release deletes the machine images of other releases."""
+def copied_cache():
+    """Copy the tools' cache, and yield the environment variables that select the copy.
+
+    A release needs a copy, because it deletes the machine images of other releases and overwrites their lists of files.
+    """
     shared = cache.root()
-    with tempfile.TemporaryDirectory(dir=shared.parent) as folder, pytest.MonkeyPatch.context() as patch:
-        copy_cache(shared, Path(folder, shared.name))
-        patch.setenv("UV_CACHE_DIR", str(shared.parent / "uv"))
-        patch.setenv("XDG_CACHE_HOME", folder)
+    with tempfile.TemporaryDirectory(dir=shared.parent) as folder:
+        copy_cache(shared, own := Path(folder, shared.name))
         try:
-            yield
+            yield {"UV_CACHE_DIR": str(shared.parent / "uv"), "XDG_CACHE_HOME": folder}
         finally:
             # Keep the programs that a release has installed. Their folders are named for their versions.
-            for tool in cache.root().glob("tools/[!.]*"):
+            for tool in own.glob("tools/[!.]*"):
                 if not tool.name.startswith("pulumi") and not (kept := shared / "tools" / tool.name).exists():
                     tool.rename(kept)
+
+
+@contextmanager
+def own_cache():
+    """Use a copy of the tools' cache during the block."""
+    with copied_cache() as variables, pytest.MonkeyPatch.context() as patch:
+        for name, value in variables.items():
+            patch.setenv(name, value)
+        yield
 
 
 @contextmanager
@@ -90,6 +100,11 @@ def assert_data(cluster, token, prefix=()):
     assert Role(cluster, {"token": token}, prefix).refusal("auth", "whoami") == ""
 
 
+def extract(commit, folder):
+    archive = subprocess.run(["git", "archive", commit], cwd=REPOSITORY, capture_output=True, check=True).stdout
+    subprocess.run(["tar", "--extract", "--directory", folder], input=archive, check=True)
+
+
 def check_out(clone, commit=None):
     """Replace the clone's code by a commit, or by the working tree. The clone gets its own Python environment."""
     if (clone / ".venv").is_symlink():
@@ -98,8 +113,7 @@ def check_out(clone, commit=None):
         if path.name not in KEPT and not path.name.startswith("kubeconfig"):
             shutil.rmtree(path) if path.is_dir() else path.unlink()
     if commit:
-        archive = subprocess.run(["git", "archive", commit], cwd=REPOSITORY, capture_output=True, check=True).stdout
-        subprocess.run(["tar", "--extract", "--directory", clone], input=archive, check=True)
+        extract(commit, clone)
         create_old_environment(clone)
     else:
         ignored = shutil.ignore_patterns(*NOT_CLONED)

@@ -1,6 +1,7 @@
 """Operate a stack with booted machines through `pulumi` commands alone, and compare each exit status with the truth."""
 
 import json
+import os
 import signal
 import subprocess
 import sys
@@ -8,6 +9,7 @@ import time
 from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
+from pathlib import Path
 from typing import Any, Final
 
 from kube_ha import releases
@@ -29,7 +31,8 @@ from tests.emulation.runs.region.loop import Region
 
 OLDER, NEWER = sorted(releases.KUBERNETES.values(), key=releases.order)[-2:]
 WORKER: Final = {"workers[0].name": "general", "workers[0].count": "1"}
-RELEASE_0_4: Final = "9657b062"
+RELEASE_VARIABLE: Final = "KUBE_HA_RELEASE_FOLDER"
+"""Names the previous release's XDG_CACHE_HOME, which has its machines' files, and its code in the folder `source`."""
 SILENT: Final = "no agent is reporting"
 
 
@@ -183,12 +186,13 @@ def versions(operator: Operator) -> Iterator[Step]:
 def previous_release(operator: Operator) -> Iterator[Step]:
     """The agents of 0.4.0 know neither the launch hooks nor the reports, and its key must stay in use."""
     engine = operator.engine
+    home = os.environ.get(RELEASE_VARIABLE, "")
+    require(bool(home), "the previous release is not prepared. Run tests/long/plain_pulumi_upgrades instead")
     folder, file = engine.repository / "released", engine.repository / "Pulumi.yaml"
-    folder.mkdir()
-    archive = subprocess.check_output(["git", "archive", RELEASE_0_4], cwd=REPOSITORY)
-    subprocess.run(["tar", "--extract"], cwd=folder, input=archive, check=True)
+    Path(home, "source").copy(folder, follow_symlinks=False)
     # This entry point adapts the workers to containers.
-    (folder / "__main__.py").write_text((engine.project.program / "__main__.py").read_text())
+    entry_point = (engine.project.program / "__main__.py").read_text()
+    (folder / "__main__.py").write_text(f"import os\nos.environ['XDG_CACHE_HOME'] = {home!r}\n{entry_point}")
     current = file.read_text()
     file.write_text(released := current.replace(str(engine.project.program), str(folder)))
     # The release does not know the settings that the shipped stack file has gained since.
