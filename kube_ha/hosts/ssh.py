@@ -149,7 +149,7 @@ def command_error(name: str, status: int, output: str) -> HostError:
 
 
 def check_config_file(path: str) -> None:
-    """Raise `HostError` if the user's SSH configuration cannot be found. ssh would silently go on without it."""
+    """Raise `HostError` if the user's SSH configuration cannot be found. ssh would silently continue without it."""
     file = Path(os.path.expanduser(path))  # noqa: PTH111 - Path.expanduser raises for an unknown user
     try:
         if not text_files.is_file(file):
