@@ -43,11 +43,13 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        group: [policies, emulated]
+        group: [compat, emulated, policies]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # The group compat reads earlier releases.
       - uses: ./.github/actions/test-as-root
         with:
           arguments: test-long GROUP=${{ matrix.group }}

@@ -1,32 +1,18 @@
 """The installed wheel in users' projects, with the oldest and the newest SDK of Pulumi."""
 
-import shutil
-from pathlib import Path
-
 import pytest
 import yaml
 
 from kube_ha.pulumi_sdk import TESTED
-from tests.support.program.examples import IGNORED_FILES, UserProgram
-from tests.support.program.wheels import KUBE_HA, PYTHON, ROOT, UV, WHEEL, install, run
+from tests.support.program.examples import UserProgram
+from tests.support.program.wheels import KUBE_HA, PYTHON, ROOT, UV, check_programs, install, run, wheel
+
+__all__ = ["wheel"]
 
 
-@pytest.fixture(scope="module")
-def wheel(tmp_path_factory):
-    dist = tmp_path_factory.mktemp("dist")
-    run(ROOT, *UV, "build", "--quiet", "--wheel", "--out-dir", str(dist))
-    return str(dist / WHEEL)
-
-
-@pytest.mark.parametrize("sdk", TESTED)
-def test_stacks_examples_and_docs_run_under_the_public_mocks(wheel, sdk, tmp_path):
-    install(tmp_path, wheel, f"pulumi=={sdk}", "pulumi-awsx==3.11.0", "pulumi-kubernetes==4.34.2")
-    for folder in ("docs", "examples"):
-        shutil.copytree(ROOT / folder, tmp_path / folder, symlinks=True, ignore=IGNORED_FILES)
-    assert not [path for path in tmp_path.glob("examples/*/*") if path.is_symlink()]
-    shutil.copy(ROOT / "README.md", tmp_path / "docs")
-    files = (Path(__file__).with_name("installed") / "check.py", ROOT / "tests/unit/testing/test_mocks.py")
-    run(tmp_path, PYTHON, "-m", "pytest", "-q", "--tb=short", *(shutil.copy(file, tmp_path) for file in files), SDK=sdk)
+def test_stacks_examples_and_docs_run_under_the_public_mocks(wheel, tmp_path):
+    """The long group `compat` repeats this with the oldest SDK, which is much slower."""
+    check_programs(tmp_path, wheel, TESTED[-1])
 
 
 @pytest.mark.parametrize("sdk", TESTED)

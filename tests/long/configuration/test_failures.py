@@ -1,4 +1,4 @@
-"""On three nodes, a broken value harms at most one node, also if that node loses power or its agent crashes."""
+"""Settings change in place on three nodes. A broken value harms at most one node, even if that node then fails."""
 
 import pytest
 
@@ -120,3 +120,16 @@ def test_a_node_stays_ready_while_its_api_server_starts_slowly(stack):
     output, _ = process.communicate(timeout=UP_SECONDS)
     assert process.returncode == 0, output
     assert ready_since() == before
+
+
+def test_a_working_flag_changes_in_place_while_a_client_writes(stack):
+    stack.wait_for_redundancy()
+    boots, before = stack.incarnations(), {node: processes(stack, node) for node in nodes(stack)}
+    with writing(stack, pause=PAUSE_SECONDS):
+        update(stack, apiServer={"extraArgs": {**WORKING, "service-node-port-range": "20000-32767"}})
+    stack.kubectl("create", "service", "nodeport", "low", "--tcp=80", "--node-port=20001", "--dry-run=server")
+    assert stack.incarnations() == boots
+    for node in nodes(stack):
+        assert "--service-node-port-range=20000-32767" in flags(stack, node)
+        after = processes(stack, node)
+        assert all(after[program] == before[node][program] for program in ("etcd", "kubelet", "containerd"))

@@ -1,4 +1,4 @@
-"""The lifecycle of the managed stacks that the integration tests omit, with the real Pulumi engine."""
+"""The lifecycle of the managed stacks that the group `emulated` omits, with the real Pulumi engine."""
 
 import pytest
 

@@ -23,7 +23,7 @@ from tests.support.program.stacks import settings_of
 
 MANAGED: Final = [stack for stack in cloud_stack_names() if settings_of(stack).control_plane is Management.MANAGED]
 QUICKEST = "dev-gke"
-"""Stack that the integration tier runs."""
+"""Stack that the long group `emulated` runs."""
 DESTROYED_BY_CLI: Final = "small-eks"
 """Stack that is destroyed with `kube-ha down`. The others use `pulumi destroy`."""
 

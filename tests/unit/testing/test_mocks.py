@@ -1,4 +1,4 @@
-"""The public mocks behave like the engine. `test_installed.py` also runs this file with other versions of the SDK."""
+"""The public mocks behave like the engine. `wheels.check_programs` also runs this file with other SDK versions."""
 
 import sys
 

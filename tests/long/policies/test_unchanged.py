@@ -1,4 +1,4 @@
-"""A stack passes the strict policy pack before and after it exists. The long group `policies` runs all stacks."""
+"""The policy check of `kube-ha up` finds nothing to do for a stack that is up to date."""
 
 import pytest
 
@@ -8,9 +8,9 @@ from tests.support.emulation.strict import check_stack_settles, strict_engine
 
 
 @pytest.mark.timeout(300)
-def test_stack_passes_the_strict_policies_and_settles(tmp_path):
+def test_a_settled_stack_is_reported_as_unchanged(tmp_path):
     with strict_engine(tmp_path, "dev-gke") as engine:
-        # The emulated cluster has no API, and an open step is work for every update (program/test_open_steps.py).
+        # The emulated cluster has no API, and every update would retry the steps that need it.
         engine.env[SKIP_VARIABLE] = "storage-class,application-checks"
         check_stack_settles(engine)
         assert up.check_policies(engine).is_unchanged

@@ -1,4 +1,4 @@
-"""Tests that run with the installed wheel. `test_installed.py` copies this file beside the examples and the docs."""
+"""Tests that run with the installed wheel. `wheels.check_programs` copies this file beside the examples."""
 
 import json
 import os

@@ -1,4 +1,4 @@
-"""Changes to a GKE stack are as documented. The long group `changes` covers all stacks."""
+"""Changes to a GKE stack are as documented. The group `changes` covers all stacks."""
 
 import shutil
 

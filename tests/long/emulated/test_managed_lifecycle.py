@@ -1,4 +1,4 @@
-"""Lifecycle test of a GKE stack under the real engine. The long group `managed` covers the other managed stacks."""
+"""Lifecycle test of a GKE stack under the real engine. The group `managed` covers the other managed stacks."""
 
 from tests.support.emulation.managed_lifecycle import QUICKEST, make_down, run_lifecycle
 
