@@ -1,10 +1,9 @@
 """A cluster that the component of an earlier release created is adopted without replacement, or refused."""
 
-import subprocess
-
 import pytest
 
-from tests.support.program.examples import ROOT, UserProgram
+from tests.support import releases
+from tests.support.program.examples import UserProgram
 
 RELEASE = "da19e69"
 PROGRAM = """
@@ -33,8 +32,7 @@ def operations(steps):
 def released(tmp_path, commit):
     """Return the environment variables with which a program imports a release."""
     (old := tmp_path / "old").mkdir()
-    archive = subprocess.run(["git", "archive", commit], cwd=ROOT, capture_output=True, check=True).stdout
-    subprocess.run(["tar", "--extract", "--directory", old], input=archive, check=True)
+    releases.extract(commit, old)
     return {"PYTHONPATH": str(old)}
 
 

@@ -1,10 +1,9 @@
 """A Pulumi project with only the `Pki` component, from the working tree or from a release."""
 
 import json
-import subprocess
 
 from tests.emulation.runs.environment import install_mock_providers
-from tests.support import leaks
+from tests.support import leaks, releases
 from tests.support.toolchain.language_host import REPOSITORY, Project
 
 PROGRAM = """
@@ -28,8 +27,7 @@ class PkiProject(Project):
     def source(self, commit):
         if not (folder := self.folder / commit).exists():
             folder.mkdir()
-            archive = subprocess.check_output(["git", "archive", commit], cwd=REPOSITORY)
-            subprocess.run(["tar", "--extract", "--directory", folder], input=archive, check=True)
+            releases.extract(commit, folder)
         return folder
 
     def declare(self, args="", *, commit="", name="shop", options="", ending=""):

@@ -10,9 +10,8 @@ from pathlib import Path
 import pytest
 
 from kube_ha import __version__
-from tests.support.program.examples import IGNORED_FILES
+from tests.support.program.examples import IGNORED_FILES, ROOT
 
-ROOT = Path(__file__).resolve().parents[3]
 UV = (sys.executable, "-m", "uv")
 PYTHON = ".venv/bin/python"
 KUBE_HA = ".venv/bin/kube-ha"
