@@ -101,7 +101,9 @@ class Guard:
                 return f"the API server no longer answers the requests of the application checks: {error}"
         failures = [r for r in results if r.is_regression and r.node in (self.node, "")]
         if Check.MEMORY in expected and not failures:
-            failures = [r for r in memory.after_change(local_kubectl(context, 10), self.node) if r.is_regression]
+            database = memory.database_bytes(context.paths.etcd_volume)
+            results = memory.after_change(local_kubectl(context, 10), self.node, database)
+            failures = [result for result in results if result.is_regression]
         return describe(failures)
 
 
@@ -114,7 +116,8 @@ def before(context: Context, node: str, excluded: Collection[str] = (), also_ski
     token = issue_token(local_kubectl(context, 10)) if is_own else ""
     results = [review_token(context, token)] if token else []
     if is_own and Check.MEMORY not in also_skipped:
-        results += memory.before_change(local_kubectl(context, 10), node)
+        database = memory.database_bytes(context.paths.etcd_volume)
+        results += memory.before_change(local_kubectl(context, 10), node, database)
     with suppress(ApiError):
         results += run_checks(context, node, skipped_checks(context, also_skipped), BEFORE_SECONDS, excluded)
     passed = passed_checks(results, node)
