@@ -40,4 +40,9 @@ def target_for(settings: Settings) -> Target:
             patience_seconds=MANAGED_PATIENCE_SECONDS,
         )
     own_network = settings.network_plugin is NetworkPlugin.REFERENCE
-    return Target(own_network=own_network, enforces_policies=own_network and settings.network_policies, skipped=skipped)
+    return Target(
+        own_network=own_network,
+        enforces_policies=own_network and settings.network_policies,
+        skipped=skipped,
+        is_on_this_host=settings.cloud is Cloud.LOCAL,
+    )

@@ -13,7 +13,9 @@ MAX_MACHINES_PER_CORE = 4
 For comparison, the ten idle machines of the `critical` scenario together use one full core.
 """
 TIMEOUT_FACTOR = "KUBE_HA_TIMEOUT_FACTOR"
-"""Environment variable that multiplies the time limits for booting machines, for a slow or emulated host."""
+"""Environment variable that multiplies the time limits for machines and application checks, for a slow host."""
+HIGH_CPU_USAGE = 0.9
+"""CPU usage of the host, from 0 to 1, from which an error names the load as a possible cause."""
 
 
 def scale_timeout(seconds: float) -> float:
@@ -24,6 +26,16 @@ def scale_timeout(seconds: float) -> float:
             f"the environment variable {TIMEOUT_FACTOR}={text} is invalid. Set it to a number from 1 to 999, such as 3"
         )
     return seconds * float(text)
+
+
+def describe_high_usage(usage: float) -> str:
+    """Return the advice for a wait that failed on a host with little idle CPU time, or else an empty string."""
+    if usage < HIGH_CPU_USAGE:
+        return ""
+    return (
+        f"this host's CPU usage was {usage:.0%}, so the machines may only be slow. Stop other programs, choose a stack"
+        f" with fewer machines, or wait longer with a higher {TIMEOUT_FACTOR}, such as 3"
+    )
 
 
 def is_overloaded(machines: int) -> bool:

@@ -6,15 +6,11 @@ from dataclasses import replace
 from kube_ha.control_plane import machine_progress
 from kube_ha.control_plane.machine_progress import Pending
 from kube_ha.local.cloud.view import MachineView
+from kube_ha.local.linux.processors import describe_high_usage
 from kube_ha.node.base.messages import describe_phase
 
 CONSOLE_LINES = 20
 """Number of console log lines that a timeout error shows for each machine that is not ready."""
-HIGH_CPU_USAGE = 0.9
-"""Threshold for high CPU usage on the host, from 0 to 1.
-
-At this usage or more, a timeout error mentions the CPU load as a possible cause.
-"""
 
 
 def pending_of(view: MachineView, templates: Mapping[str, str]) -> Pending | None:
@@ -64,11 +60,8 @@ def timeout_message(
 ) -> str:
     subject = "1 machine is" if len(missing) == 1 else f"{len(missing)} machines are"
     parts = [f"{subject} not {verb} after {seconds:.0f} s"]
-    if cpu_usage >= HIGH_CPU_USAGE:
-        parts.append(
-            f"this host's CPU usage was {cpu_usage:.0%} during the wait. Use more or faster CPUs, stop other"
-            " programs, or choose a stack with fewer machines"
-        )
+    if high_usage := describe_high_usage(cpu_usage):
+        parts.append(high_usage)
     for machine, reason in missing.items():
         parts.append(f"{machine}: {reason}")
         parts += [f"    {line}" for line in consoles.get(machine, [])] or ["    (its console is empty)"]

@@ -45,6 +45,8 @@ class Target:
     dns_domain: str = ""
     """The cluster's DNS domain, if the API server's certificate must have the Service's full name."""
     patience_seconds: float = PATIENCE_SECONDS
+    is_on_this_host: bool = False
+    """Whether the machines share the CPUs of the host that runs the checks."""
 
 
 def user_taints(node: nodes.Node) -> list[Mapping[str, Any]]:

@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from kube_ha.control_plane.verification import target_for
+from kube_ha.local.linux.processors import Ticks, describe_high_usage, scale_timeout
 from kube_ha.node.kubernetes.api.errors import ApiError
 from kube_ha.node.verify.guard import describe_refused
 from kube_ha.node.verify.results import Check, Outcome, Result
@@ -26,6 +27,8 @@ class Report:
     tested_nodes: Sequence[str]
     results: Sequence[Result]
     left_behind: Sequence[str]
+    host_cpu_usage: float | None = None
+    """CPU usage during the checks, from 0 to 1, if the machines run on this host."""
 
 
 def run_checks(
@@ -40,7 +43,12 @@ def run_checks(
 
     Raises `RefusedError`.
     """
+    try:
+        target = replace(target, patience_seconds=scale_timeout(target.patience_seconds))
+    except ValueError as error:
+        raise RefusedError(str(error)) from None
     started, verification = time.monotonic(), Verification(kubectl, target, progress)
+    ticks = Ticks.now() if target.is_on_this_host else None
     try:
         results = verification.run()
     except ApiError as error:
@@ -52,7 +60,8 @@ def run_checks(
     seconds = round(time.monotonic() - started, 1)
     tested = [r.node for r in results if r.check is Check.PODS and r.outcome is not Outcome.NOT_APPLICABLE]
     passed = all(result.outcome is not Outcome.FAILED for result in results)
-    on_result(report := Report(passed, seconds, verification.node_count, tested, results, []))
+    cpu_usage = round(Ticks.now().usage_since(ticks), 2) if ticks else None
+    on_result(report := Report(passed, seconds, verification.node_count, tested, results, [], cpu_usage))
     return replace(report, left_behind=verification.await_deletion() if waits else verification.await_disk())
 
 
@@ -70,7 +79,8 @@ def failure_lines(results: Sequence[Result]) -> Iterator[str]:
 def conclusion(report: Report) -> str:
     scope = f"on {len(report.tested_nodes)} of {report.nodes} nodes, in {report.seconds:.0f} s"
     if not report.passed:
-        return f"applications do not work: tested {scope}"
+        high_usage = describe_high_usage(report.host_cpu_usage or 0)
+        return "; ".join(filter(None, [f"applications do not work: tested {scope}", high_usage]))
     outcome = f"applications work: tested {scope}" if report.tested_nodes else "no node may run a test pod"
     return "; ".join(filter(None, [outcome, describe_refused(report.results)]))
 
