@@ -52,7 +52,8 @@ def run_checks(
     try:
         results = verification.run()
     except ApiError as error:
-        raise RefusedError(f"cannot test the cluster: {error}. Check `kube-ha status`") from None
+        message = f"cannot test the cluster: {error}. Check `kube-ha status`"
+        raise RefusedError(_with_high_usage(message, _usage_since(ticks))) from None
     except KeyboardInterrupt:
         if waits and (left := verification.await_deletion()):
             warn(describe_left_behind(left))
@@ -60,9 +61,16 @@ def run_checks(
     seconds = round(time.monotonic() - started, 1)
     tested = [r.node for r in results if r.check is Check.PODS and r.outcome is not Outcome.NOT_APPLICABLE]
     passed = all(result.outcome is not Outcome.FAILED for result in results)
-    cpu_usage = round(Ticks.now().usage_since(ticks), 2) if ticks else None
-    on_result(report := Report(passed, seconds, verification.node_count, tested, results, [], cpu_usage))
+    on_result(report := Report(passed, seconds, verification.node_count, tested, results, [], _usage_since(ticks)))
     return replace(report, left_behind=verification.await_deletion() if waits else verification.await_disk())
+
+
+def _usage_since(ticks: Ticks | None) -> float | None:
+    return round(Ticks.now().usage_since(ticks), 2) if ticks else None
+
+
+def _with_high_usage(failure: str, cpu_usage: float | None) -> str:
+    return "\n".join(filter(None, [failure, describe_high_usage(cpu_usage or 0)]))
 
 
 def describe_left_behind(names: Sequence[str]) -> str:
@@ -79,8 +87,7 @@ def failure_lines(results: Sequence[Result]) -> Iterator[str]:
 def conclusion(report: Report) -> str:
     scope = f"on {len(report.tested_nodes)} of {report.nodes} nodes, in {report.seconds:.0f} s"
     if not report.passed:
-        high_usage = describe_high_usage(report.host_cpu_usage or 0)
-        return "; ".join(filter(None, [f"applications do not work: tested {scope}", high_usage]))
+        return _with_high_usage(f"applications do not work: tested {scope}", report.host_cpu_usage)
     outcome = f"applications work: tested {scope}" if report.tested_nodes else "no node may run a test pod"
     return "; ".join(filter(None, [outcome, describe_refused(report.results)]))
 
