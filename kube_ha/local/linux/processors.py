@@ -28,14 +28,15 @@ def scale_timeout(seconds: float) -> float:
     return seconds * float(text)
 
 
-def describe_high_usage(usage: float) -> str:
+def describe_high_usage(usage: float, *, can_wait_longer: bool = True) -> str:
     """Return the advice for a wait that failed on a host with little idle CPU time, or else an empty string."""
     if usage < HIGH_CPU_USAGE:
         return ""
-    return (
-        f"this host's CPU usage was {usage:.0%}, so the machines may only be slow. Stop other programs, choose a stack"
-        f" with fewer machines, or wait longer with a higher {TIMEOUT_FACTOR}, such as 3"
+    advice = (
+        f"this host's CPU usage was {usage:.0%}, so the machines may only be slow. Stop other programs, use more CPUs,"
+        " or choose a stack with fewer machines"
     )
+    return f"{advice}. To wait longer, raise {TIMEOUT_FACTOR}, for example to 3" if can_wait_longer else advice
 
 
 def is_overloaded(machines: int) -> bool:

@@ -52,8 +52,9 @@ def run_checks(
     try:
         results = verification.run()
     except ApiError as error:
-        message = f"cannot test the cluster: {error}. Check `kube-ha status`"
-        raise RefusedError(_with_high_usage(message, _usage_since(ticks))) from None
+        # The timeout factor does not apply to a single request.
+        high_usage = describe_high_usage(_usage_since(ticks) or 0, can_wait_longer=False)
+        raise RefusedError(f"cannot test the cluster: {error}. Check `kube-ha status`\n{high_usage}".rstrip()) from None
     except KeyboardInterrupt:
         if waits and (left := verification.await_deletion()):
             warn(describe_left_behind(left))
@@ -67,10 +68,6 @@ def run_checks(
 
 def _usage_since(ticks: Ticks | None) -> float | None:
     return round(Ticks.now().usage_since(ticks), 2) if ticks else None
-
-
-def _with_high_usage(failure: str, cpu_usage: float | None) -> str:
-    return "\n".join(filter(None, [failure, describe_high_usage(cpu_usage or 0)]))
 
 
 def describe_left_behind(names: Sequence[str]) -> str:
@@ -87,7 +84,7 @@ def failure_lines(results: Sequence[Result]) -> Iterator[str]:
 def conclusion(report: Report) -> str:
     scope = f"on {len(report.tested_nodes)} of {report.nodes} nodes, in {report.seconds:.0f} s"
     if not report.passed:
-        return _with_high_usage(f"applications do not work: tested {scope}", report.host_cpu_usage)
+        return f"applications do not work: tested {scope}\n{describe_high_usage(report.host_cpu_usage or 0)}".rstrip()
     outcome = f"applications work: tested {scope}" if report.tested_nodes else "no node may run a test pod"
     return "; ".join(filter(None, [outcome, describe_refused(report.results)]))
 

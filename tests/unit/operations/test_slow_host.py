@@ -38,8 +38,9 @@ def test_a_failure_names_the_load_only_if_the_machines_share_it(monkeypatch, sta
 
 
 def test_an_api_that_does_not_answer_names_the_load_too(monkeypatch):
-    with pytest.raises(RefusedError, match=r"(?s)cannot test the cluster: timeout.*CPU usage was 100%"):
+    with pytest.raises(RefusedError, match=r"(?s)cannot test the cluster: timeout.*CPU usage was 100%") as failure:
         check(monkeypatch, "local", start_seconds=0, error=ApiError("timeout"))
+    assert "KUBE_HA_TIMEOUT_FACTOR" not in str(failure.value)
 
 
 def test_the_timeout_factor_gives_slow_pods_time_to_start(monkeypatch):
