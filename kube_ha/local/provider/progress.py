@@ -56,11 +56,17 @@ def summary(verb: str, total: int, missing: Mapping[str, str]) -> str:
 
 
 def timeout_message(
-    verb: str, seconds: float, missing: Mapping[str, str], consoles: Mapping[str, Sequence[str]], cpu_usage: float
+    verb: str,
+    seconds: float,
+    missing: Mapping[str, str],
+    consoles: Mapping[str, Sequence[str]],
+    cpu_usage: float,
+    *,
+    can_wait_longer: bool = True,
 ) -> str:
     subject = "1 machine is" if len(missing) == 1 else f"{len(missing)} machines are"
     parts = [f"{subject} not {verb} after {seconds:.0f} s"]
-    if high_usage := describe_high_usage(cpu_usage):
+    if high_usage := describe_high_usage(cpu_usage, can_wait_longer=can_wait_longer):
         parts.append(high_usage)
     for machine, reason in missing.items():
         parts.append(f"{machine}: {reason}")

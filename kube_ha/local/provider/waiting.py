@@ -115,7 +115,11 @@ class MachineWaiter:
             if seconds > goal.seconds or failed:
                 consoles = {name: self._console(goal.network, name) for name in missing if name in views}
                 cpu_usage = Ticks.now().usage_since(ticks)
-                raise WaitError(progress.timeout_message(goal.verb, seconds, missing, consoles, cpu_usage))
+                raise WaitError(
+                    progress.timeout_message(
+                        goal.verb, seconds, missing, consoles, cpu_usage, can_wait_longer=not failed
+                    )
+                )
             if self._cancelled.wait(POLL):
                 raise CancelledError("cancelled")
 
