@@ -95,6 +95,9 @@ class Server:
         run("cp", "--archive", "--reflink=auto", str(system(self.suite, (*PACKAGES, *self.packages))), str(self.root))
         if self.packages:
             run("systemctl", f"--root={self.root}", "disable", "--quiet", *SERVICE_UNITS)
+        # Debian's daily jobs, such as apt-daily, would write files at random times between two fingerprints.
+        for timer in self.root.glob("etc/systemd/system/timers.target.wants/*"):
+            timer.unlink()
         (self.root / "etc/hostname").write_text(f"{self.name}\n")
         (self.root / "etc/hosts").write_text(f"127.0.0.1 localhost\n127.0.1.1 {self.name}\n")
         (self.root / "etc/machine-id").unlink(missing_ok=True)
