@@ -10,10 +10,9 @@ SLOWEST = [
     Path(__file__).parent / name
     for name in (
         "program/test_installed.py",
-        "official/test_previews.py",
+        "official/test_official.py",
         "cli/acceptance/test_command.py",
         "program/test_examples.py",
-        "program/test_open_steps.py",
     )
 ]
 """Files with few tests that take a minute or so. If they started last, one worker would run them while others idle."""

@@ -1,18 +1,13 @@
-"""The installed wheel in users' projects, with the oldest and the newest SDK of Pulumi."""
+"""The installed wheel in users' projects. The long group `compat` also runs the stacks, examples and docs there."""
 
 import pytest
 import yaml
 
 from kube_ha.pulumi_sdk import TESTED
 from tests.support.program.examples import UserProgram
-from tests.support.program.wheels import KUBE_HA, PYTHON, ROOT, UV, check_programs, install, run, wheel
+from tests.support.program.wheels import KUBE_HA, PYTHON, ROOT, UV, install, run, wheel
 
 __all__ = ["wheel"]
-
-
-def test_stacks_examples_and_docs_run_under_the_public_mocks(wheel, tmp_path):
-    """The long group `compat` repeats this with the oldest SDK, which is much slower."""
-    check_programs(tmp_path, wheel, TESTED[-1])
 
 
 @pytest.mark.parametrize("sdk", TESTED)

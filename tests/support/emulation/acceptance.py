@@ -1,5 +1,6 @@
 """Runs `kube-ha acceptance-test` on an emulated cloud without machines, with a first check that fails."""
 
+import json
 import os
 from contextlib import contextmanager
 from unittest.mock import patch
@@ -27,6 +28,12 @@ def account(folder, stack):
             patch("kube_ha.toolchain.environment.state", lambda *_: source.folder / ".state"),
         ):
             yield engine, cloud
+
+
+def stacks(source):
+    """Return the names of the project's stack files, and of the stacks in its backend."""
+    files = sorted(path.name for path in source.file.parent.iterdir())
+    return files, [entry["name"] for entry in json.loads(source.read("stack", "ls", "--json"))]
 
 
 def failing_with(action):

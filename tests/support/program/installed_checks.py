@@ -1,4 +1,4 @@
-"""Tests that run with the installed wheel. `wheels.check_programs` copies this file beside the examples."""
+"""Tests that run with the installed wheel. The long group `compat` copies this file beside the examples."""
 
 import json
 import os

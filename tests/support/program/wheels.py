@@ -1,7 +1,6 @@
 """Install the wheel outside the clone, and run commands there."""
 
 import os
-import shutil
 import subprocess
 import sys
 import sysconfig
@@ -10,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from kube_ha import __version__
-from tests.support.program.examples import IGNORED_FILES, ROOT
+from tests.support.program.examples import ROOT
 
 UV = (sys.executable, "-m", "uv")
 PYTHON = ".venv/bin/python"
@@ -24,17 +23,6 @@ def wheel(tmp_path_factory: pytest.TempPathFactory) -> str:
     dist = tmp_path_factory.mktemp("dist")
     run(ROOT, *UV, "build", "--quiet", "--wheel", "--out-dir", str(dist))
     return str(dist / WHEEL)
-
-
-def check_programs(project: Path, wheel: str, sdk: str) -> None:
-    """Run the stacks, the examples and the docs' code under the public mocks, with version `sdk` of Pulumi's SDK."""
-    install(project, wheel, f"pulumi=={sdk}", "pulumi-awsx==3.11.0", "pulumi-kubernetes==4.34.2")
-    for folder in ("docs", "examples"):
-        shutil.copytree(ROOT / folder, project / folder, symlinks=True, ignore=IGNORED_FILES)
-    assert not [path for path in project.glob("examples/*/*") if path.is_symlink()]
-    shutil.copy(ROOT / "README.md", project / "docs")
-    files = (Path(__file__).with_name("installed_checks.py"), ROOT / "tests/unit/testing/test_mocks.py")
-    run(project, PYTHON, "-m", "pytest", "-q", "--tb=short", *(shutil.copy(file, project) for file in files), SDK=sdk)
 
 
 def install(project: Path, *requirements: str) -> None:
