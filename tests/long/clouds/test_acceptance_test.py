@@ -8,12 +8,10 @@ from kube_ha.cli.acceptance import command, stack_copy
 from kube_ha.cli.acceptance.steps import CheckError
 from kube_ha.cli.clouds import cloud_commands
 from kube_ha.platforms.registry import Cloud
-from tests.support.emulation.acceptance import account, failing_with
+from tests.support.emulation.acceptance import NAME, account, failing_with
 from tests.support.emulation.artifacts import made
 
 __all__ = ["made"]
-
-NAME = "acceptance-123abc"
 
 
 @pytest.mark.timeout(900)

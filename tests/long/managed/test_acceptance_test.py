@@ -11,9 +11,7 @@ from kube_ha.cli.acceptance.lifecycle import Checks, Lifecycle
 from kube_ha.cli.acceptance.steps import CheckError
 from kube_ha.cli.clouds import cloud_commands
 from kube_ha.node.base.waiting import wait_until
-from tests.support.emulation.acceptance import account, failing_with
-
-NAME = "acceptance-123abc"
+from tests.support.emulation.acceptance import NAME, account, failing_with
 
 
 @pytest.mark.timeout(600)

@@ -11,6 +11,9 @@ from tests.emulation.runs.engine import Engine
 from tests.emulation.runs.scenes import scene
 from tests.support.emulation.previewing import project
 
+NAME = "acceptance-123abc"
+"""Name of the stack's copy."""
+
 
 @contextmanager
 def account(folder, stack):

@@ -1,13 +1,12 @@
-"""`kube-ha acceptance-test` asks first, and keeps secret settings encrypted. Long tests create the copy."""
+"""`kube-ha acceptance-test` asks first, and keeps secret settings encrypted. Long tests deploy the copy."""
 
 import pytest
 
 from kube_ha.cli.acceptance import command, stack_copy
 from kube_ha.cli.clouds.aws.commands import AwsCommands
 from kube_ha.operations.base.refused import RefusedError
-from tests.support.emulation.acceptance import account, stacks
+from tests.support.emulation.acceptance import NAME, account, stacks
 
-NAME = "acceptance-123abc"
 UNCHANGED = (["Pulumi.small-eks.yaml"], ["small-eks"])
 
 
