@@ -24,7 +24,6 @@ from kube_ha.settings.state.records import Declaration
 
 WORKER: Final = "worker"
 MAX_NAMES: Final = 5
-PRESSURES: Final = {"MemoryPressure": "memory", "DiskPressure": "disk space", "PIDPressure": "process IDs"}
 VICTIMS: Final = ("aggregated-apis", "leaders", "kube-apiserver", "kube-controller-manager", "kube-scheduler")
 """Subjects of the warnings that an overload also causes. Their usual advice would then mislead."""
 
@@ -347,7 +346,7 @@ def node_warnings(observed: Observations) -> Iterator[Issue]:
             f"Run `kubectl describe node {unready[0]}`",
             subjects.UNREADY_NODES,
         )
-    for condition, resource in PRESSURES.items():
+    for condition, resource in nodes.PRESSURES.items():
         if names := [nodes.name(node) for node in observed.nodes if nodes.condition_status(node, condition) == "True"]:
             yield Issue(
                 f"Nodes are short of {resource} ({condition}), so they evict and refuse pods: {shorten(names)}",

@@ -22,6 +22,7 @@ from kube_ha.node.configuration import (
     Progress,
     leadership,
     parts,
+    pressure,
     state,
     trial,
     workers,
@@ -200,6 +201,8 @@ class Configure(Step):
         try:
             context.announce(self.name, message)
             failure = trial.attempt(context, new, self._apply, run_checks)
+            if context.configuration.revision != revision:
+                pressure.clear(context, self._apply)
         finally:
             context.reconfiguring = False
         phases.mark_current(context)

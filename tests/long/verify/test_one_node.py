@@ -128,13 +128,18 @@ def test_a_setting_that_breaks_applications_is_rolled_back(stack, settings, caus
     assert not outcomes(stack)["failed"]
 
 
-def test_a_setting_that_leaves_too_little_memory_is_rolled_back(stack):
-    def kubelet(path):
-        return json.loads(stack.kubectl("get", f"--raw=/api/v1/nodes/{NODE}/proxy/{path}"))
+def kubelet(stack, path):
+    return json.loads(stack.kubectl("get", f"--raw=/api/v1/nodes/{NODE}/proxy/{path}"))
 
-    (pods,) = (entry for entry in kubelet("stats/summary")["node"]["systemContainers"] if entry["name"] == "pods")
-    reserved = kubelet("configz")["kubeletconfig"]["kubeReserved"]
-    mib = int(reserved["memory"].removesuffix("Mi")) + (pods["memory"]["availableBytes"] >> 20) - 130
+
+def free_mib_for_pods(stack):
+    containers = kubelet(stack, "stats/summary")["node"]["systemContainers"]
+    return next(entry["memory"]["availableBytes"] >> 20 for entry in containers if entry["name"] == "pods")
+
+
+def test_a_setting_that_leaves_too_little_memory_is_rolled_back(stack):
+    reserved = kubelet(stack, "configz")["kubeletconfig"]["kubeReserved"]
+    mib = int(reserved["memory"].removesuffix("Mi")) + free_mib_for_pods(stack) - 130
     # The low threshold lets the test pods run, so that only the check `memory` can stop the change.
     settings = {"kubeReserved": {"memory": f"{mib}Mi"}, "evictionHard": {"memory.available": "10Mi"}}
     try:
@@ -143,7 +148,19 @@ def test_a_setting_that_leaves_too_little_memory_is_rolled_back(stack):
         )
     finally:
         edit(stack, kubelet=None)
-    assert kubelet("configz")["kubeletconfig"]["kubeReserved"] == reserved
+    assert kubelet(stack, "configz")["kubeletconfig"]["kubeReserved"] == reserved
+
+
+def test_a_node_runs_pods_again_after_a_setting_that_made_it_evict_them(stack):
+    """The threshold is so high that the controller manager's many threads reach it, but do not exhaust the memory."""
+    threshold = {"memory.available": f"{free_mib_for_pods(stack) - 250}Mi"}
+    try:
+        update(stack, kubelet={"evictionHard": threshold})
+        update(stack, fails=True, controllerManager={"extraArgs": {"concurrent-endpoint-syncs": 60_000}})
+        assert "still reports MemoryPressure" in stack.console(NODE)
+        assert not outcomes(stack)["failed"]
+    finally:
+        update(stack, kubelet=None, controllerManager=None)
 
 
 def test_tokens_stay_valid_with_another_audience(stack):

@@ -8,6 +8,8 @@ from kube_ha.node.base.timeouts import NODE_GONE_SECONDS
 
 CONTROL_PLANE: Final = "node-role.kubernetes.io/control-plane"
 NETWORK_UNAVAILABLE: Final = "NetworkUnavailable"
+PRESSURES: Final = {"MemoryPressure": "memory", "DiskPressure": "disk space", "PIDPressure": "process IDs"}
+"""Maps each condition with which a kubelet evicts and refuses pods to the resource that is short."""
 
 Node = Mapping[str, Any]
 

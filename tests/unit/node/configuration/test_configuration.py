@@ -9,7 +9,17 @@ import pytest
 from kube_ha.node.base.cloud import CloudError
 from kube_ha.node.base.files import write
 from kube_ha.node.base.machine import Role, Snapshots
-from kube_ha.node.configuration import DESIRED, WORKING, Component, Configuration, Part, readiness, rollout, state
+from kube_ha.node.configuration import (
+    DESIRED,
+    WORKING,
+    Component,
+    Configuration,
+    Part,
+    pressure,
+    readiness,
+    rollout,
+    state,
+)
 from kube_ha.node.configuration.rollout import REJECTED, Configure
 from kube_ha.node.configuration.shared import read_progress
 from kube_ha.node.configuration.workers import Plan, plan
@@ -114,6 +124,21 @@ def test_earlier_nodes_return_if_a_later_node_rejects(nodes):
     progress = deploy(nodes, NEW)
     assert (progress.failure.machine, progress.applied, nodes[2].restarts) == ("master-2", {}, [])
     assert [node.values for node in nodes] == [{"1"}] * 3
+
+
+@pytest.mark.parametrize(("rejecting", "expected"), [(0, [1, 0, 0]), (1, [1, 1, 0]), (None, [0, 0, 0])])
+def test_a_rollback_ends_the_pressure_that_the_kubelet_would_keep(nodes, monkeypatch, rejecting, expected):
+    def read(path):
+        (node,) = (node for node in nodes if path == f"/api/v1/nodes/{node.name}")
+        # The kubelet forgets the condition only if it restarts after the scheduler, which took the memory.
+        status = str(node.restarts[-1] is not Part.KUBELET)
+        return {"status": {"conditions": [{"type": "MemoryPressure", "status": status}]}}
+
+    monkeypatch.setattr(pressure, "local_kubectl", lambda _: Mock(read=read))
+    if rejecting is not None:
+        nodes[rejecting].rejects = "2"
+    deploy(nodes, NEW)
+    assert [node.restarts[-1:].count(Part.KUBELET) for node in nodes] == expected
 
 
 @pytest.mark.parametrize("desired", [NEW, BROKEN])
