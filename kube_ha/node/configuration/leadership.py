@@ -48,6 +48,14 @@ def is_leader(context: Context, component: str = CONTROLLER_MANAGER) -> bool:
     return holder(context, component) == socket.gethostname()
 
 
+def is_vacant(context: Context, component: str = CONTROLLER_MANAGER) -> bool:
+    """Return whether a component's Lease has no holder. A Lease that cannot be read does not count as vacant."""
+    with suppress(ReadError):
+        lease = local_kubectl(context).read(f"{LEASES}/{component}") or {}
+        return not lease.get("spec", {}).get("holderIdentity")
+    return False
+
+
 @contextmanager
 def requested(context: Context, components: Collection[str] = (CONTROLLER_MANAGER,)) -> Iterator[None]:
     """Ask the other nodes to leave the Leases to this node during the `with` block."""

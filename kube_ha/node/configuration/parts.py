@@ -39,6 +39,8 @@ for the pod's volumes every 0.3 s, and then deletes its cgroup.
 """
 LEADING_SECONDS: Final = 15.0
 """Time for which a new controller manager must survive as the leader. It starts its controllers within this time."""
+VACANT_SECONDS: Final = 20.0
+"""Time within which a working controller manager takes a Lease that has no holder."""
 QUOTA_SHARE: Final = 0.9
 """Largest share of a new etcd quota that the database may already use."""
 ETCD_START_BYTES_PER_SECOND: Final = 16 * 1024**2
@@ -84,8 +86,9 @@ def _restart_etcd(context: Context) -> str | None:
 
 def _replace_static_pod(context: Context, part: Part, *, testing: bool) -> str | None:
     is_api_server = part is Part.API_SERVER
-    # A request that fails already, for example because of a webhook, says nothing about the new configuration.
-    requests = [check for check in _api_requests(context) if check() is None] if testing and is_api_server else []
+    # A check that fails already, for example because of a webhook, says nothing about the new configuration.
+    checks = [check for check in _further_checks(context, part) if check() is None] if testing else []
+    had_leader = testing and part is Part.CONTROLLER_MANAGER and not leadership.is_vacant(context)
     old_processes, pod = set(processes(part)), _Pod(context, part)
     path, manifest = phases.manifest_path(context, part), phases.render_manifest(context, part)
     if path.is_file() and path.read_bytes() == manifest:
@@ -114,20 +117,45 @@ def _replace_static_pod(context: Context, part: Part, *, testing: bool) -> str |
 
     if (error := stopped or pod.wait(problem, START_SECONDS, quote_log=True)) is not None:
         return error
-    for request in requests:
-        if (error := pod.wait(request, 5)) is not None:
+    for check in checks:
+        if (error := pod.wait(check, 5 if is_api_server else START_SECONDS, quote_log=not is_api_server)) is not None:
             return error
     if is_api_server and context.machine.kubernetes.masters > 1:
         # The load balancer must use this node again before the next node stops.
         return pod.stay(LOAD_BALANCER[context.machine.cloud].detection_seconds)
     if testing and part is Part.CONTROLLER_MANAGER and leadership.is_first_node(context):
-        if elections.of_component(part, context.configuration.component(part)) is not None:
-            with leadership.requested(context):
-                pod.wait(
-                    lambda: None if leadership.is_leader(context) else "not the leader", leadership.REQUEST_SECONDS
-                )
-        return pod.stay(LEADING_SECONDS)
+        election = elections.of_component(part, context.configuration.component(part))
+        error = _take_lead(context, pod, election) if election else None
+        return error if error and had_leader else pod.stay(LEADING_SECONDS)
     return pod.stay(0 if is_api_server else STANDBY_SECONDS)
+
+
+def _take_lead(context: Context, pod: "_Pod", election: elections.Election) -> str | None:
+    """Make the new controller manager the leader. Return an error if it exits, or leaves its Lease vacant.
+
+    A controller manager that cannot reach the API passes its health check. Another node may keep the Lease, so only a
+    vacant Lease shows a fault.
+    """
+    # A standby tries to take the Lease at most 2.2 renewal intervals apart.
+    limit, held_at = max(VACANT_SECONDS, 5 * election.renewal_seconds), time.monotonic()
+    with leadership.requested(context):
+        for _ in attempts(leadership.REQUEST_SECONDS, POLL_SECONDS):
+            if (error := pod.exit_error()) is not None or leadership.is_leader(context):
+                return error
+            if not leadership.is_vacant(context):
+                held_at = time.monotonic()
+            elif time.monotonic() - held_at > limit:
+                return pod.with_last_error(f"it did not become the leader, although none existed for {limit:.0f} s")
+    return None
+
+
+def _further_checks(context: Context, part: Part) -> list[Check]:
+    if part is Part.API_SERVER:
+        return _api_requests(context)
+    if part is Part.SCHEDULER and not elections.is_ready_only_as_leader(context.configuration.component(part)):
+        # A scheduler that cannot reach the API is healthy, but not ready.
+        return [lambda: check_controller(part, "/readyz")]
+    return []
 
 
 def _api_requests(context: Context) -> list[Check]:
@@ -173,17 +201,20 @@ class _Pod:
         for _ in attempts(seconds, POLL_SECONDS):
             if (problem := check()) is None:
                 return None
-            if (error := self._exit_error()) is not None:
+            if (error := self.exit_error()) is not None:
                 return error
-        line = self._error_line(-1) if quote_log else ""
+        return self.with_last_error(problem) if problem and quote_log else problem
+
+    def with_last_error(self, problem: str) -> str:
+        line = self._error_line(-1)
         return f"{problem}. Last error in its log: {line}" if line else problem
 
     def stay(self, seconds: float) -> str | None:
         """Wait for `seconds`. Return an error if the new container exits meanwhile."""
-        errors = (self._exit_error() for _ in attempts(seconds, POLL_SECONDS))
+        errors = (self.exit_error() for _ in attempts(seconds, POLL_SECONDS))
         return next((error for error in errors if error is not None), None)
 
-    def _exit_error(self) -> str | None:
+    def exit_error(self) -> str | None:
         self._new_logs += sorted(self._logs() - self._old_logs - set(self._new_logs))
         # Each pod has its own directory. The old pod may also restart before the kubelet notices the new manifest.
         starts = [log for log in self._new_logs if log.parent == self._new_logs[-1].parent]

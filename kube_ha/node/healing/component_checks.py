@@ -54,9 +54,9 @@ def check_components(context: Context) -> Mapping[Part, str | None]:
     return {part: check() for part, check in checks.items()}
 
 
-def check_controller(name: str) -> str | None:
+def check_controller(name: str, path: str = "/healthz") -> str | None:
     """Return the error of the controller manager's or the scheduler's health check, or None."""
-    return _check_http(loopback_connection(PORTS[Part(name)], unverified_tls_context()))
+    return _check_http(loopback_connection(PORTS[Part(name)], unverified_tls_context()), path)
 
 
 def _has_ca(context: Context) -> bool:

@@ -2,8 +2,8 @@
 
 import json
 import re
-from collections.abc import Iterator
-from typing import Final, NamedTuple
+from collections.abc import Iterator, Mapping
+from typing import Any, Final, NamedTuple
 
 from kube_ha.node.configuration import Component, Configuration, Part, document_name
 
@@ -27,10 +27,7 @@ def of_component(part: Part, component: Component) -> Election | None:
     """
     if component.flags.get("leader-elect") == ("false",):
         return None
-    try:
-        fields = json.loads(component.files.get(document_name("config"), "{}")).get("leaderElection") or {}
-    except ValueError:
-        fields = {}  # In a preview, the file's content may be unknown.
+    fields = _configuration_file(component).get("leaderElection") or {}
     period = component.flags.get("leader-elect-retry-period", ("2s",))[-1]
     seconds = sum(float(count) * UNIT_SECONDS[unit] for count, unit in re.findall(r"([\d.]+)(h|m(?!s)|s)", period))
     return Election(fields.get("resourceNamespace") or NAMESPACE, fields.get("resourceName") or str(part), seconds)
@@ -38,3 +35,14 @@ def of_component(part: Part, component: Component) -> Election | None:
 
 def of_cluster(configuration: Configuration) -> Iterator[Election]:
     return filter(None, (of_component(part, configuration.component(part)) for part in ELECTED))
+
+
+def is_ready_only_as_leader(scheduler: Component) -> bool:
+    return bool(_configuration_file(scheduler).get("delayCacheUntilActive"))
+
+
+def _configuration_file(component: Component) -> Mapping[str, Any]:
+    try:
+        return dict(json.loads(component.files.get(document_name("config"), "{}")))
+    except ValueError:
+        return {}  # In a preview, the file's content may be unknown.

@@ -11,6 +11,7 @@ from tests.support.machines.steady_writer import PAUSE_SECONDS, writing
 pytestmark = pytest.mark.timeout(1800)
 
 WORKING = {"max-requests-inflight": 800}
+CLOSED_PORT = "https://127.0.0.1:1"
 MANIFEST = "/etc/kubernetes/manifests/kube-apiserver.yaml"
 PAUSE_NEW_API_SERVER = (
     "until pkill -STOP --full '^[^ ]*kube-apiserver .*--goaway-chance=0.002'; do sleep 0.02; done;"
@@ -55,6 +56,9 @@ def test_a_flag_that_ends_the_api_server_stops_at_the_first_node(stack):
     [
         # A standby controller manager accepts this value. Only the leader fails.
         ({"controllerManager": {"extraArgs": {"node-cidr-mask-size-ipv6": 64}}}, "single-stack IPv4 cluster"),
+        # These components cannot reach the API. The application checks, which may be unable to run, come later.
+        ({"controllerManager": {"extraArgs": {"master": CLOSED_PORT}}}, "did not become the leader"),
+        ({"scheduler": {"extraArgs": {"master": CLOSED_PORT}}}, "sched-handler-sync"),
         # This API server is ready, but no node could use it.
         ({"apiServer": {"extraArgs": {**WORKING, "authorization-mode": "RBAC"}}}, "would lose its access"),
     ],
@@ -65,7 +69,7 @@ def test_a_value_that_passes_the_health_check_stops_at_the_first_node(stack, set
     try:
         assert error in update(stack, fails=True, **settings).output
     finally:
-        edit(stack, controllerManager=None, apiServer={"extraArgs": WORKING})
+        edit(stack, controllerManager=None, scheduler=None, apiServer={"extraArgs": WORKING})
     assert sorted(restarted_for(stack, node) - count for node, count in tried.items()) == [0, 0, 1]
 
 
