@@ -56,7 +56,7 @@ def test_a_flag_that_ends_the_api_server_stops_at_the_first_node(stack):
     [
         # A standby controller manager accepts this value. Only the leader fails.
         ({"controllerManager": {"extraArgs": {"node-cidr-mask-size-ipv6": 64}}}, "single-stack IPv4 cluster"),
-        # These components cannot reach the API. The application checks, which may be unable to run, come later.
+        # These components are healthy, although they cannot reach the API.
         ({"controllerManager": {"extraArgs": {"master": CLOSED_PORT}}}, "did not become the leader"),
         ({"scheduler": {"extraArgs": {"master": CLOSED_PORT}}}, "sched-handler-sync"),
         # This API server is ready, but no node could use it.
