@@ -36,12 +36,17 @@ def is_first_node(context: Context) -> bool:
     return True
 
 
-def holder(context: Context, component: str) -> str:
-    """Return the host name of a component's leader, or an empty string."""
+def _holder_identity(context: Context, component: str) -> str | None:
+    """Return the holder of a component's Lease, an empty string if it has none, or None if it cannot be read."""
     with suppress(ReadError):
         lease = local_kubectl(context).read(f"{LEASES}/{component}") or {}
-        return str(lease.get("spec", {}).get("holderIdentity") or "").rpartition("_")[0]
-    return ""
+        return str(lease.get("spec", {}).get("holderIdentity") or "")
+    return None
+
+
+def holder(context: Context, component: str) -> str:
+    """Return the host name of a component's leader, or an empty string."""
+    return (_holder_identity(context, component) or "").rpartition("_")[0]
 
 
 def is_leader(context: Context, component: str = CONTROLLER_MANAGER) -> bool:
@@ -50,10 +55,7 @@ def is_leader(context: Context, component: str = CONTROLLER_MANAGER) -> bool:
 
 def is_vacant(context: Context, component: str = CONTROLLER_MANAGER) -> bool:
     """Return whether a component's Lease has no holder. A Lease that cannot be read does not count as vacant."""
-    with suppress(ReadError):
-        lease = local_kubectl(context).read(f"{LEASES}/{component}") or {}
-        return not lease.get("spec", {}).get("holderIdentity")
-    return False
+    return _holder_identity(context, component) == ""
 
 
 @contextmanager
