@@ -72,10 +72,13 @@ def running(clone, declaration, commit):
             yield stack
 
 
-def create_old_environment(clone):
+def create_old_environment(clone, commit):
     """Give a release the distribution's Python, as its README and "Roll back" in docs/upgrades.md say."""
+    # 0.1.0 needs the `filter` argument of tarfile, which Debian 12's Python 3.11.2 lacks.
+    # uv finds or downloads a later patch of Python 3.11.
+    python = ">=3.11.4,<3.12" if commit == COMMITS["0.1.0"] else "/usr/bin/python3"
     command = [sys.executable, "-m", "uv", "venv", "--quiet", "--seed", "--clear", "--no-project"]
-    subprocess.run([*command, "--python=/usr/bin/python3", clone / ".venv"], check=True)
+    subprocess.run([*command, f"--python={python}", clone / ".venv"], cwd=clone, check=True)
 
 
 def create_data(cluster):
@@ -114,7 +117,7 @@ def check_out(clone, commit=None):
             shutil.rmtree(path) if path.is_dir() else path.unlink()
     if commit:
         extract(commit, clone)
-        create_old_environment(clone)
+        create_old_environment(clone, commit)
     else:
         ignored = shutil.ignore_patterns(*NOT_CLONED)
         shutil.copytree(REPOSITORY, clone, symlinks=True, ignore=ignored, dirs_exist_ok=True)
