@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from kube_ha.local.linux.processes import arguments
 from kube_ha.node.base.background import Background
 from kube_ha.node.base.machine import Artifact, Role
 from kube_ha.node.base.step import Context, Paths
@@ -16,6 +17,7 @@ from kube_ha.node.etcd.leader_check import MemberCheck, Watch
 from kube_ha.node.healing import agent_status, other_machines, status
 from kube_ha.node.healing.probe import ARTIFACT, Probe, run_script
 from tests.support.agent.fixtures import ME, OTHER, document
+from tests.support.agent.processes import eventually
 
 Script = Callable[[str], Path]
 
@@ -61,8 +63,11 @@ def test_script_result_is_reported(script: Script, text: str, why: str | None) -
 def test_hanging_script_is_killed_with_its_children(script: Script) -> None:
     file = script("#!/bin/sh\nsleep 987 &\nwait\n")
     assert run_script(file, 0.3) == "the script timed out after 0.3 s"
-    running = [path.read_bytes() for path in Path("/proc").glob("[0-9]*/cmdline") if path.exists()]
-    assert b"sleep\x00987\x00" not in running
+    # A killed process stays listed until it gets the processor again, which takes a moment on a busy machine.
+    eventually(
+        lambda: all(arguments(int(entry.name)) != ["sleep", "987"] for entry in Path("/proc").glob("[0-9]*")),
+        "the script's child exits",
+    )
 
 
 def test_state_changes_only_after_consecutive_results(script: Script, context: Context) -> None:
