@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 from kube_ha.local.linux import cgroups
-from kube_ha.local.linux.processes import arguments
 from tests.emulation.runs.region import sandbox
+from tests.support.agent.processes import is_running
 
 REPOSITORY = Path(__file__).parents[3]
 
@@ -58,4 +58,4 @@ Path({str(weights_file)!r}).write_text("".join(file.read_text() for file in file
 
 def sleeping() -> bool:
     """Return whether the last command of the sandbox script is running."""
-    return any(arguments(int(entry.name)) == ["sleep", "1234.5"] for entry in Path("/proc").glob("[0-9]*"))
+    return is_running("sleep", "1234.5")

@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 
+from kube_ha.local.linux.processes import arguments
 from kube_ha.node.base.systemd import OUTPUT_LINES, ServiceError
 from kube_ha.node.base.waiting import wait_until
 
@@ -104,6 +105,11 @@ def _on_loopback(configuration: Path) -> Path:
 def eventually(condition: Callable[[], object], what: str) -> None:
     """Wait until `condition()` is true. The time limit only ends a test that hangs."""
     assert wait_until(condition, HANG_SECONDS, 0.1), f"not within {HANG_SECONDS} s: {what}"
+
+
+def is_running(*command: str) -> bool:
+    """Return whether any process has exactly this command line."""
+    return any(arguments(int(entry.name)) == list(command) for entry in Path("/proc").glob("[0-9]*"))
 
 
 def in_namespaces(*command: str | Path, timeout: float = 60) -> list[str]:

@@ -8,7 +8,6 @@ from pathlib import Path
 
 import pytest
 
-from kube_ha.local.linux.processes import arguments
 from kube_ha.node.base.background import Background
 from kube_ha.node.base.machine import Artifact, Role
 from kube_ha.node.base.step import Context, Paths
@@ -17,7 +16,7 @@ from kube_ha.node.etcd.leader_check import MemberCheck, Watch
 from kube_ha.node.healing import agent_status, other_machines, status
 from kube_ha.node.healing.probe import ARTIFACT, Probe, run_script
 from tests.support.agent.fixtures import ME, OTHER, document
-from tests.support.agent.processes import eventually
+from tests.support.agent.processes import eventually, is_running
 
 Script = Callable[[str], Path]
 
@@ -64,10 +63,7 @@ def test_hanging_script_is_killed_with_its_children(script: Script) -> None:
     file = script("#!/bin/sh\nsleep 987 &\nwait\n")
     assert run_script(file, 0.3) == "the script timed out after 0.3 s"
     # A killed process stays listed until it gets the processor again, which takes a moment on a busy machine.
-    eventually(
-        lambda: all(arguments(int(entry.name)) != ["sleep", "987"] for entry in Path("/proc").glob("[0-9]*")),
-        "the script's child exits",
-    )
+    eventually(lambda: not is_running("sleep", "987"), "the script's child exits")
 
 
 def test_state_changes_only_after_consecutive_results(script: Script, context: Context) -> None:
