@@ -85,7 +85,7 @@ test-integration: $(DEVELOP) ## the real engine, etcd and API servers, and emula
 	@$(if $(ROOT),$(INSTALL) $(TEST_TOOLS) && $(PY) -m kube_ha.cli.toolchain ready local)
 	@$(WITH) $(PYTEST) --numprocesses auto --dist loadfile --no-loadscope-reorder tests/integration
 
-test-e2e: $(DEVELOP) ## faults on a local production stack, and a cluster on three test servers (root)
+test-e2e: $(DEVELOP) ## faults on a local production stack, and a cluster on one test server (root)
 	@$(PY) -m kube_ha.cli.toolchain ready local
 	@$(WITH) $(PYTEST) tests/e2e
 

@@ -29,7 +29,7 @@ jobs:
       - run: make test
 
   integration:
-    name: Integration tests, including the wheel's installation
+    name: Integration tests
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:

@@ -9,7 +9,6 @@ import pytest
 SLOWEST = [
     Path(__file__).parent / name
     for name in (
-        "program/test_installed.py",
         "official/test_official.py",
         "cli/acceptance/test_command.py",
         "program/test_examples.py",

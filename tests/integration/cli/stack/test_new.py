@@ -1,4 +1,4 @@
-"""`kube-ha new hosts`. `tests/integration/program/test_package.py` tests the command as an installed package."""
+"""`kube-ha new hosts`. `tests/long/compat/test_package.py` tests the command as an installed package."""
 
 import os
 import subprocess

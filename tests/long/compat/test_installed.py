@@ -1,4 +1,4 @@
-"""The installed wheel in users' projects. The long group `compat` also runs the stacks, examples and docs there."""
+"""The installed wheel in users' projects."""
 
 import pytest
 import yaml
